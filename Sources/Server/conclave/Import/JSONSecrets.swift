@@ -36,7 +36,7 @@ enum JSONSecrets {
 }
 
 extension JSONValue {
-    fileprivate func write(to json: inout JSONWriter) {
+    func write(to json: inout JSONWriter) {
         switch self {
         case .null: json.null()
         case .bool(let flag): json.bool(flag)
