@@ -24,4 +24,13 @@ int linux_close_from(posix_spawn_file_actions_t *actions, int first);
 /// Has the kernel send a signal to a process when nobody can write to a pipe any more. The process must have the reader open.
 void linux_signal_when_closed(int reader, pid_t process, int signal);
 
+/// An empty file that has no name and lies in memory, closed on exec. Returns its descriptor, or -1.
+int linux_memory_file(void);
+
+/// Kills the process whose directory in /proc is open, and never another one that has its id by now.
+void linux_kill_process(int directory);
+
+/// The seccomp program of a sandbox, as `bwrap --seccomp` reads it.
+const void *linux_sandbox_filter(size_t *byte_count);
+
 #endif

@@ -2,7 +2,7 @@ internal import COpenSSL
 
 /// Certificates, keys and policy shared by the connections made from it: an `SSL_CTX`.
 ///
-/// Four kinds: ``api(credential:)`` for the listener of API clients, ``apiClient(trusting:)`` for our own clients of it,
+/// Four kinds: ``api(credential:)`` for the listener of API clients, ``apiClient(trusting:credential:)`` for our own clients of it,
 /// ``peer(credential:trusting:applicationProtocol:openProtocols:guests:accepts:)`` for both ends of the links between nodes, and
 /// ``joinClient(authority:applicationProtocol:accepts:)`` for a new node.
 /// Renegotiation, compression and early data are off everywhere.
@@ -98,10 +98,13 @@ package final class TLSContext: @unchecked Sendable {
 
     /// A client of an API listener: TLS 1.2 and 1.3; the server must prove the name asked for.
     ///
-    /// - Parameter authoritiesPEM: The only authorities to trust; `nil` for those of the system.
+    /// - Parameters:
+    ///   - authoritiesPEM: The only authorities to trust; `nil` for those of the system.
+    ///   - credential: Shown to a server that asks for a certificate.
     /// - Throws: ``TLSError`` with `configuration`.
-    package static func apiClient(trusting authoritiesPEM: String?) throws(TLSError) -> TLSContext {
+    package static func apiClient(trusting authoritiesPEM: String?, credential: Credential? = nil) throws(TLSError) -> TLSContext {
         let context = try TLSContext(minimumVersion: TLS1_2_VERSION, applicationProtocol: httpProtocol, isProtocolRequired: false)
+        if let credential { try context.use(credential) }
         if let authoritiesPEM {
             try context.trust(authoritiesPEM)
         } else {

@@ -27,7 +27,7 @@ struct AgentCommands: AsyncParsableCommand {
         @Option(help: "Region of the cluster.")
         var region: String?
 
-        @Option(help: "ARN of the role to take on. (default: none; the user's own credentials are given out)")
+        @Option(help: "ARN of the role to take on. (default: none; the user's own credentials are used)")
         var roleArn: String?
 
         @Option(help: "Name of the sessions, which the cluster shows in their ARN. (default: the name of this machine)")

@@ -13,6 +13,8 @@ struct AgentFailure: Error, CustomStringConvertible {
     var mayPass = false
     /// Whether the cluster has answered, and lets the agent itself in no more.
     private(set) var refusesAgent = false
+    /// Why the server's certificate is not trusted, if that is the failure.
+    private(set) var distrust: String?
 
     init(_ description: String, mayPass: Bool = false) {
         self.description = description
@@ -30,6 +32,7 @@ struct AgentFailure: Error, CustomStringConvertible {
     init(_ error: any Error, at endpoint: APIEndpoint) {
         description = "no answer from \(endpoint.url): \(Self.reason(error))"
         mayPass = true
+        if let error = error as? TLSError, case .peerCertificateRejected = error.code { distrust = error.reason }
     }
 
     private static func reason(_ error: any Error) -> String {

@@ -13,9 +13,15 @@ struct ClusterConnection: Sendable {
     let endpoint: APIEndpoint
     private let channel: any Channel
 
-    /// - Parameter authoritiesFile: Read anew for each connection: it may have been replaced.
+    var isOpen: Bool { channel.isActive }
+
+    /// - Parameters:
+    ///   - authoritiesFile: Read anew for each connection: it may have been replaced.
+    ///   - answerTimeout: By default longer than a node tries to reach the others.
     /// - Throws: ``AgentFailure`` unless the server has proved its name.
-    static func open(_ endpoint: APIEndpoint, authoritiesFile: String?) async throws(AgentFailure) -> ClusterConnection {
+    static func open(
+        _ endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount = .seconds(20)
+    ) async throws(AgentFailure) -> ClusterConnection {
         let context: TLSContext
         do {
             context = try TLSContext.apiClient(trusting: try authoritiesFile.map { path throws(SettingsError) in try TextFile.readPEM(path) })
@@ -23,17 +29,24 @@ struct ClusterConnection: Sendable {
             let file = authoritiesFile.map { "'\($0)'" } ?? "what the system trusts"
             throw AgentFailure((error as? SettingsError)?.description ?? "\(file) holds no authorities: \(error)")
         }
+        return try await open(endpoint, dialing: endpoint.address.host, context: context, answerTimeout: answerTimeout)
+    }
+
+    /// - Parameter host: The endpoint's name, or one of its addresses.
+    static func open(
+        _ endpoint: APIEndpoint, dialing host: String, context: TLSContext, answerTimeout: TimeAmount
+    ) async throws(AgentFailure) -> ClusterConnection {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let ready = loop.makePromise(of: Void.self)
         let address = endpoint.address
         do {
             // The handlers are there in the same turn of the loop, before anything that the server says.
             let channel = try await ClientBootstrap(group: loop).connectTimeout(connectTimeout).channelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .connect(host: address.host, port: Int(address.port)).flatMapThrowing { channel in
+                .connect(host: host, port: Int(address.port)).flatMapThrowing { channel in
                     let pipeline = channel.pipeline.syncOperations
                     try pipeline.addHTTPClientHandlers()
                     try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: answerByteCountMax))
-                    try pipeline.addHandler(ExchangeHandler(ready: ready))
+                    try pipeline.addHandler(ExchangeHandler(ready: ready, answerTimeout: answerTimeout))
                     // Last, for it begins the handshake, and first in the way of the bytes.
                     try pipeline.addHandler(TLSHandler(session: try context.makeClientSession(to: .host(address.host))), position: .first)
                     return channel
@@ -48,8 +61,8 @@ struct ClusterConnection: Sendable {
     }
 
     /// - Parameter body: Wiped when it is sent: nothing else may use its storage.
-    func post(headers: [(name: String, value: String)], body: ByteBuffer) async throws(AgentFailure) -> ClusterAnswer {
-        try await send(.POST, "/", headers: headers, body: body)
+    func post(_ uri: String = "/", headers: [(name: String, value: String)], body: ByteBuffer) async throws(AgentFailure) -> ClusterAnswer {
+        try await send(.POST, uri, headers: headers, body: body)
     }
 
     /// - Parameter uri: Percent-encoded.

@@ -42,13 +42,8 @@ struct CredentialsFetcher: Sendable {
     private func ask(
         _ connection: ClusterConnection, _ form: [(name: String, value: String)], as user: AccessCredentials?
     ) async throws(AgentFailure) -> AccessCredentials {
-        let body = ByteBuffer(string: form.map { "\($0.name)=\(Self.encoded($0.value))" }.joined(separator: "&"))
-        var headers: [(name: String, value: String)] = [
-            ("host", settings.endpoint.hostHeader), ("content-type", "application/x-www-form-urlencoded; charset=utf-8"),
-        ]
         // A web identity token speaks for itself.
-        if let user { headers = user.sign(headers, body: body, region: settings.region, service: "sts") }
-        let answer = try await connection.post(headers: headers, body: body)
+        let answer = try await connection.query(form, of: "sts", as: user, region: settings.region)
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 else {
             throw AgentFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"))
@@ -69,6 +64,19 @@ struct CredentialsFetcher: Sendable {
             default: "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
             }
         }.joined()
+    }
+}
+
+extension ClusterConnection {
+    /// Calls an operation of AWS's Query protocol; unsigned without credentials.
+    func query(
+        _ form: [(name: String, value: String)], of service: String, as credentials: AccessCredentials?, region: String
+    ) async throws(AgentFailure) -> ClusterAnswer {
+        let body = ByteBuffer(string: form.map { "\($0.name)=\(CredentialsFetcher.encoded($0.value))" }.joined(separator: "&"))
+        let headers: [(name: String, value: String)] = [
+            ("host", endpoint.hostHeader), ("content-type", "application/x-www-form-urlencoded; charset=utf-8"),
+        ]
+        return try await post(headers: credentials?.sign(headers, body: body, region: region, service: service) ?? headers, body: body)
     }
 }
 

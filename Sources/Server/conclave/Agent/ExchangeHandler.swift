@@ -18,9 +18,6 @@ final class ExchangeHandler: ChannelDuplexHandler {
     typealias OutboundIn = Exchange
     typealias OutboundOut = HTTPClientRequestPart
 
-    /// Longer than a node tries to reach the others.
-    private static let answerTimeout = TimeAmount.seconds(20)
-
     private enum State {
         case connecting(EventLoopPromise<Void>)
         case idle
@@ -29,9 +26,13 @@ final class ExchangeHandler: ChannelDuplexHandler {
     }
 
     private var state: State
+    private let answerTimeout: TimeAmount
 
     /// - Parameter ready: Kept when the server has proved its name, or cannot.
-    init(ready: EventLoopPromise<Void>) { state = .connecting(ready) }
+    init(ready: EventLoopPromise<Void>, answerTimeout: TimeAmount) {
+        state = .connecting(ready)
+        self.answerTimeout = answerTimeout
+    }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .handshakeCompleted? = event as? TLSUserEvent, case .connecting(let ready) = state {
@@ -48,7 +49,7 @@ final class ExchangeHandler: ChannelDuplexHandler {
             if case .ended(let error) = state { promise?.fail(error) } else { promise?.fail(ChannelError.operationUnsupported) }
             return
         }
-        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.answerTimeout) {
+        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: answerTimeout) {
             self.end(context, NoAnswerInTime())
         }
         state = .asking(exchange.answer, deadline: deadline)

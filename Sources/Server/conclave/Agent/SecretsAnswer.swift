@@ -4,18 +4,21 @@ internal import NIOCore
 internal import OpenSSL
 
 extension ClusterConnection {
-    /// Calls an operation of Secrets Manager.
+    /// Calls an operation of Secrets Manager, or of another service that speaks AWS JSON 1.1.
     ///
-    /// - Parameter write: Writes the members of the request.
+    /// - Parameters:
+    ///   - service: As targets begin. Signatures have it in lower case.
+    ///   - write: Writes the members of the request.
     func call(
-        _ operation: String, as credentials: AccessCredentials, region: String, _ write: (inout JSONWriter) -> Void
+        _ operation: String, of service: String = "secretsmanager", as credentials: AccessCredentials, region: String,
+        _ write: (inout JSONWriter) -> Void
     ) async throws(AgentFailure) -> SecretsAnswer {
         let body = Self.body(write)
         let headers: [(name: String, value: String)] = [
-            ("host", endpoint.hostHeader), ("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "secretsmanager.\(operation)"),
+            ("host", endpoint.hostHeader), ("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "\(service).\(operation)"),
         ]
         return SecretsAnswer(
-            try await post(headers: credentials.sign(headers, body: body, region: region, service: "secretsmanager"), body: body))
+            try await post(headers: credentials.sign(headers, body: body, region: region, service: service.lowercased()), body: body))
     }
 
     private static func body(_ write: (inout JSONWriter) -> Void) -> ByteBuffer {
@@ -31,6 +34,7 @@ extension ClusterConnection {
 struct SecretsAnswer: Sendable {
     /// A page of secrets, each with 50 tags, has more than the reader takes by itself.
     private static let valuesMax = 100_000
+    private static let secretMembers = ["SecretString", "SecretBinary", "RandomPassword"]
 
     let status: Int
     /// Nil for what is no JSON.
@@ -40,7 +44,7 @@ struct SecretsAnswer: Sendable {
         status = answer.status
         var limits = JSONLimits()
         limits.values = Self.valuesMax
-        members = try? JSONReader.read(answer.body.bytes, secretMembers: ["SecretString", "SecretBinary"], limits: limits)
+        members = try? JSONReader.read(answer.body.bytes, secretMembers: Self.secretMembers, limits: limits)
     }
 
     /// Of an error.

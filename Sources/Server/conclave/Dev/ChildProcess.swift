@@ -4,14 +4,16 @@ internal import OpenSSL
 
 /// A program in a process of its own, and in a group of its own: Ctrl-C does not reach it, and it can be ended with all that it has started.
 enum ChildProcess {
-    /// Its working directory is this process's; of open files it gets the three that are named.
+    /// Its working directory is this process's; of open files it gets those that are named.
     ///
     /// - Parameters:
     ///   - environment: Entries that end with nil; see ``Variables/entries(where:)``.
     ///   - input: Nil for none.
+    ///   - more: Become its descriptors from 3 on.
     /// - Throws: ``SettingsError`` if there is no such program, or no room for a process.
     static func start(
-        _ program: String, _ arguments: [String], environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil, output: CInt, error: CInt
+        _ program: String, _ arguments: [String], environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil, output: CInt, error: CInt,
+        more: [CInt] = []
     ) throws(SettingsError) -> pid_t {
         var files = posix_spawn_file_actions_t()
         var attributes = posix_spawnattr_t()
@@ -28,8 +30,14 @@ enum ChildProcess {
         }
         posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO)
         posix_spawn_file_actions_adddup2(&files, error, STDERR_FILENO)
+        // By way of copies with higher numbers, so that none is replaced before its turn.
+        let end = STDERR_FILENO + 1 + CInt(more.count)
+        let copies = more.map { fcntl($0, F_DUPFD_CLOEXEC, end) }
+        defer { for copy in copies { close(copy) } }
+        guard !copies.contains(-1) else { throw SettingsError(description: "cannot run '\(program)': too many files are open") }
+        for (copy, number) in zip(copies, (STDERR_FILENO + 1)...) { posix_spawn_file_actions_adddup2(&files, copy, number) }
         // NIO's sockets would stay open.
-        linux_close_from(&files, STDERR_FILENO + 1)
+        linux_close_from(&files, end)
         // Signals that this process ignores or blocks would stay so.
         var signals = sigset_t()
         sigemptyset(&signals)
@@ -48,17 +56,22 @@ enum ChildProcess {
         return process
     }
 
+    /// The file of this program.
+    static func ownProgram() throws(SettingsError) -> String {
+        var path = [CChar](repeating: 0, count: Int(PATH_MAX))
+        guard readlink("/proc/self/exe", &path, path.count - 1) > 0 else {
+            throw SettingsError(description: "cannot find this program's file: \(String(cString: strerror(errno)))")
+        }
+        return path.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }
+    }
+
     /// This program once more. Of the `CONCLAVE_` variables it gets those that are named: others may be for a node that serves on this machine.
     ///
     /// - Parameter entry: A further entry of its environment, with a zero at the end.
     static func startConclave(
         _ arguments: [String], variables: Set<String>, entry: SecretBytes? = nil, input: CInt? = nil, output: CInt, error: CInt
     ) throws -> pid_t {
-        var path = [CChar](repeating: 0, count: Int(PATH_MAX))
-        guard readlink("/proc/self/exe", &path, path.count - 1) > 0 else {
-            throw SettingsError(description: "cannot find this program's file: \(String(cString: strerror(errno)))")
-        }
-        let program = path.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }
+        let program = try ownProgram()
         let environment = Variables.entries { !$0.hasPrefix(Variables.prefix) || variables.contains($0) }
         guard let entry else { return try start(program, arguments, environment: environment + [nil], input: input, output: output, error: error) }
         return try entry.withUnsafeBytes { text in

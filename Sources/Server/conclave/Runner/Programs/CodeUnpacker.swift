@@ -1,0 +1,77 @@
+internal import Files
+internal import FoundationEssentials
+internal import Gateway
+internal import Glibc
+internal import JSON
+internal import OpenSSL
+
+/// Fetches a function's zip and unpacks it.
+///
+/// Nothing that a zip says of itself is believed: unzip runs in a sandbox, and into a /tmp that is as large as code may be. Only what has
+/// fitted there reaches the disk. Links stay links, and mean something only in the sandbox that runs the code.
+struct CodeUnpacker: Sendable {
+    private static let zipBytesMax = 50 << 20
+    private static let unpackedBytesMax = 250 << 20
+    private static let filesMax = 50_000
+    /// With -q, unzip would drop a `../` without failing.
+    private static let script = """
+        command -v unzip >/dev/null || exit 10
+        mkdir code && cd code || exit
+        if ! unzip -o /code.zip >/dev/null 2>&1; then
+            [ "$(stat -f -c %a .)" = 0 ] && exit 12
+            exit 11
+        fi
+        chmod -R u+rwX,go=u,go-w,a-st . || exit
+        [ "$(find . -printf . | wc -c)" -le \(filesMax + 1) ] || exit 12
+        umask 022 && cp -RP --preserve=timestamps . /out && chmod 755 /out && du -sk /out | cut -f1
+        """
+
+    let cluster: RunnerClient
+    let sandbox: Sandbox
+
+    /// - Parameter folder: Is made.
+    /// - Returns: How many bytes it takes on the disk.
+    func unpack(codeOf invocation: ClaimedInvocation, into folder: String) async throws -> Int {
+        try await sandbox.check()
+        guard mkdir(folder, 0o700) == 0, getuid() != 0 || chown(folder, Sandbox.user, Sandbox.user) == 0 else {
+            throw FileFailure(operation: .create, path: folder, errno: errno)
+        }
+        var job = Sandbox.Job(command: ["sh", "-c", Self.script], temporaryBytes: Self.unpackedBytesMax)
+        job.view.put(try await fetch(invocation), at: "/code.zip")
+        job.view.show(folder, at: "/out", isWritable: true)
+        let run = try await sandbox.run(job, ProcessTimer(.seconds(60)))
+        switch (run.ending, run.lines.last.flatMap { UInt32($0) }) {
+        case (.exited(0), let size?): return Int(size) << 10
+        case (.exited(10), _): throw FunctionFailure.unavailable("The runner cannot unpack code: install unzip on its machine.")
+        case (.exited(11), _): throw Self.invalid("is damaged, encrypted or no zip, or has paths that lead out of it")
+        case (.exited(12), _): throw Self.invalid("unpacks to more than \(Self.unpackedBytesMax >> 20) MiB or \(Self.filesMax) files")
+        case (.exited, _): throw FunctionFailure.unavailable("The runner cannot store the function's code: \(run.lines.last ?? "no reason is given")")
+        default: throw Self.invalid("takes too much time or memory to unpack")
+        }
+    }
+
+    private static func invalid(_ reason: String) -> FunctionFailure { FunctionFailure("Function.InvalidCode", "The function's code \(reason).") }
+
+    private func fetch(_ invocation: ClaimedInvocation) async throws -> OpenFile {
+        var parts: [SecretBytes] = []
+        var hasher = SHA256Hasher()
+        var (partCount, byteCount) = (1, 0)
+        while parts.count < partCount {
+            let answer = try await cluster.call("GetFunctionCode") { json in
+                json.member("FunctionName", invocation.name)
+                json.member("CodeSha256", invocation.codeDigest)
+                json.member("Part", Int64(parts.count))
+            }
+            guard answer.status == 200, let count = answer.members?["PartCount"]?.integer(in: 1...10_000),
+                let text = answer.members?["Content"]?.text, let part = Base64.decode(SecretBytes(utf8: text))
+            else { throw FunctionFailure.unavailable("The runner cannot fetch the function's code: \(answer.refusal)") }
+            (partCount, byteCount) = (count, byteCount + part.count)
+            guard byteCount <= Self.zipBytesMax else { throw Self.invalid("is larger than \(Self.zipBytesMax >> 20) MiB") }
+            hasher.update(part.bytes)
+            parts.append(part)
+        }
+        // Functions with one digest share a folder.
+        guard Data(hasher.finalize().bytes).base64EncodedString() == invocation.codeDigest else { throw Self.invalid("does not have its digest") }
+        return try .inMemory(parts)
+    }
+}

@@ -1,0 +1,150 @@
+"""A live `conclave function runner`, with an IAM user of its own, and functions to try it with."""
+from __future__ import annotations
+
+import base64
+import io
+import json
+import os
+import stat
+import subprocess
+import sys
+import zipfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from support.identities import document
+from support.node import MARKER, START_SECONDS, STOP_SECONDS, Node, executable, new_name, plain_environment
+from support.waiting import wait_for
+
+ACTIONS = ("ReceiveInvocations", "GetFunctionCode", "CompleteInvocation")
+
+
+@dataclass
+class Runner:
+    process: subprocess.Popen
+    directory: Path
+
+    @property
+    def log(self) -> str:
+        return (self.directory / "log").read_text(errors="replace")
+
+    def stop(self) -> int:
+        """SIGTERM, and the exit status."""
+        self.process.terminate()
+        try:
+            return self.process.wait(STOP_SECONDS)
+        finally:
+            self.kill()
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait(STOP_SECONDS)
+
+
+def write_credentials(node: Any, file: Path) -> None:
+    """Of a new user who may do a runner's work alone."""
+    iam, user = node.client(service="iam"), new_name("runner-")
+    iam.create_user(UserName=user)
+    for action in ACTIONS:
+        iam.put_user_policy(UserName=user, PolicyName=action, PolicyDocument=document(f"conclave:{action}", Resource="*"))
+    key = iam.create_access_key(UserName=user)["AccessKey"]
+    file.touch(0o600)
+    file.write_text(f"[default]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n")
+
+
+@contextmanager
+def running(node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, **environment: str) -> Iterator[Runner]:
+    """For a node, a list of them or a cluster. Later options win. Python is that of the tests, which another `user` may not reach."""
+    nodes = node_or_nodes if isinstance(node_or_nodes, (list, tuple)) else getattr(node_or_nodes, "nodes", [node_or_nodes])
+    directory = Path(directory) / "runner"
+    directory.mkdir(parents=True, exist_ok=True)
+    alive = next(node for node in nodes if node.is_running)
+    write_credentials(alive, directory / "credentials")
+    (directory / "ca.pem").write_bytes(Path(alive.ca_file).read_bytes())
+    command = [
+        executable(), "function", "runner", "--endpoint-url", ",".join(node.endpoint for node in nodes), "--region", alive.region,
+        "--ca-bundle", directory / "ca.pem", "--shared-credentials-file", directory / "credentials", "--work-dir", directory / "work",
+        "--shutdown-grace-seconds", 2]
+    with open(directory / "log", "wb") as log, open(executable(), "rb") as program:
+        how: dict = {}
+        if user is None:
+            command += ["--python", sys.executable]
+        else:
+            for path in (directory, *directory.iterdir()):
+                os.chown(path, user, user)
+            # The checkout may lie where that user does not get.
+            how = {"user": user, "group": user, "extra_groups": [], "executable": f"/proc/self/fd/{program.fileno()}", "pass_fds": [program.fileno()]}
+        process = subprocess.Popen(
+            [*map(str, command), *map(str, options)], env=plain_environment(**environment), stdin=subprocess.DEVNULL, stdout=log, stderr=log, **how)
+    runner = Runner(process, directory)
+    try:
+        wait_for(lambda: "running functions" in runner.log or process.poll() is not None, START_SECONDS, "the runner to start")
+        assert process.poll() is None, runner.log
+        yield runner
+    finally:
+        runner.stop()
+    has_value = MARKER in runner.log
+    assert not has_value, "a value is in the runner's log"
+
+
+def zipped(files: dict) -> bytes:
+    """A path as content makes a link; what begins with #! can be run."""
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w") as archive:
+        for name, text in files.items():
+            entry = zipfile.ZipInfo(name)
+            mode = stat.S_IFLNK | 0o777 if isinstance(text, Path) else stat.S_IFREG | (0o700 if text[:2] == "#!" else 0o600)
+            entry.external_attr = mode << 16
+            archive.writestr(entry, str(text) if isinstance(text, Path) else text, zipfile.ZIP_DEFLATED, 1)
+    return content.getvalue()
+
+
+@dataclass
+class Outcome:
+    error: str | None
+    answer: Any
+    log: str
+
+    @property
+    def result(self) -> Any:
+        assert self.error is None, (self.answer, self.log)
+        return self.answer
+
+
+class Account:
+    """A node's functions, with a role that may do anything with secrets."""
+
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.secrets, self.functions, iam = node.client(), node.client(service="lambda"), node.client(service="iam")
+        trust = document("sts:AssumeRole", Principal={"Service": "lambda.amazonaws.com"})
+        role = iam.create_role(RoleName=new_name("role-"), AssumeRolePolicyDocument=trust)["Role"]
+        iam.put_role_policy(RoleName=role["RoleName"], PolicyName="secrets", PolicyDocument=document("secretsmanager:*", Resource="*"))
+        self.role = role["Arn"]
+
+    def function(self, handler: str, code: bytes | None = None, *, runtime: str = "provided.al2023", timeout: int = 25, **variables: str) -> str:
+        arn = self.functions.create_function(
+            FunctionName=new_name("f-"), Role=self.role, Runtime=runtime, Handler=handler, Code={"ZipFile": code} if code else {}, Timeout=timeout,
+            Environment={"Variables": variables})["FunctionArn"]
+        self.functions.add_permission(FunctionName=arn, StatementId="s", Action="lambda:InvokeFunction", Principal="secretsmanager.amazonaws.com")
+        return arn
+
+    def invoke(self, function: str, event: Any = None) -> Outcome:
+        told = self.functions.invoke(FunctionName=function, Payload=json.dumps(event or {}), LogType="Tail")
+        answer = json.load(told["Payload"])
+        return Outcome(answer["errorType"] if "FunctionError" in told else None, answer, base64.b64decode(told.get("LogResult", "")).decode())
+
+
+@contextmanager
+def served(directory: Path, *options: object) -> Iterator[Account]:
+    """A new node with a runner."""
+    node = Node(directory)
+    try:
+        node.init()
+        with running(node.start(), directory, *options, OF_THE_RUNNER="alone"):
+            yield Account(node)
+    finally:
+        node.end()

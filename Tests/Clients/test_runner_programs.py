@@ -1,0 +1,214 @@
+"""Programs in the runner's sandbox: good ones, and ones that misbehave."""
+from __future__ import annotations
+
+import os
+import tempfile
+import textwrap
+import uuid
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.node import Node, new_name
+from support.runner import Account, Outcome, running, served, zipped
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.xdist_group("programs of a runner")
+
+# A runtime that has taken its event.
+BOOTSTRAP = r"""#!/bin/sh
+api="http://$AWS_LAMBDA_RUNTIME_API/2018-06-01/runtime/invocation"
+id=$(curl -sS -D - -o /tmp/event "$api/next" | tr -d '\r' | sed -n 's/^Lambda-Runtime-Aws-Request-Id: //p')
+answer() { curl -sS -o /dev/null --data-binary @- "$@" "$api/$id/response"; }
+"""
+
+
+@pytest.fixture(scope="module")
+def account(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Account]:
+    with served(tmp_path_factory.mktemp("programs"), "--tmp-mib", 4, "--processes-max", 24, "--cache-mib", 1) as made:
+        yield made
+
+
+def python(account: Account, body: str, event: Any = None, **options: Any) -> Outcome:
+    code = "import os, time\ndef handler(event, context):\n" + textwrap.indent(textwrap.dedent(body), "    ")
+    return account.invoke(account.function("main.handler", zipped({"main.py": code}), runtime="python3.12", **options), event)
+
+
+def shell(account: Account, lines: str, event: Any = None, files: dict | None = None, **options: Any) -> Outcome:
+    return account.invoke(account.function("any", zipped({"bootstrap": BOOTSTRAP + lines, **(files or {})}), **options), event)
+
+
+def long_sleep() -> str:
+    """A command that nobody else runs."""
+    return f"sleep 100.{uuid.uuid4().int}"
+
+
+def runs(command: str) -> bool:
+    for file in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if (file / "cmdline").read_bytes() == command.replace(" ", "\0").encode() + b"\0":
+                return True
+    return False
+
+
+def test_python_reaches_the_cluster_as_its_role(account: Account) -> None:
+    outcome = python(account, """
+        import boto3
+        print("for the log")
+        assert 0 < context.get_remaining_time_in_millis() <= 25000 and os.environ["SECRETS_MANAGER_ENDPOINT"] == os.environ["AWS_ENDPOINT_URL"]
+        return [event, boto3.client("sts").get_caller_identity()["Arn"]]
+        """, {"é": 1})
+    assert outcome.result[0] == {"é": 1} and f":assumed-role/{account.role.split('/')[-1]}/" in outcome.result[1]
+    assert "for the log" in outcome.log and "for the log" not in (account.node.directory / "runner" / "log").read_text()
+
+
+def test_errors_of_python_come_back(account: Account) -> None:
+    assert python(account, "raise KeyError('x')").error == "KeyError"
+    assert python(account, "not python at all").error == "Runtime.UserCodeSyntaxError"
+
+
+def test_the_environment_is_what_is_configured(account: Account) -> None:
+    odd = "two words\n${V0} 'é\" \\ #"
+    outcome = python(account, "return {k: v for k, v in os.environ.items() if not k.startswith(('AWS_', 'LAMBDA_'))}", ODD=odd, LD_PRELOAD="/none.so")
+    assert set(outcome.result) == {
+        "ODD", "LD_PRELOAD", "PATH", "LANG", "TZ", "LD_LIBRARY_PATH", "SSL_CERT_FILE", "SECRETS_MANAGER_ENDPOINT", "_HANDLER"}
+    assert outcome.result["ODD"] == odd
+    assert outcome.log.count("/none.so") == 1, "the programs that build the sandbox must not have tried to load it"
+
+
+@pytest.mark.parametrize("how", ["", "-H 'Transfer-Encoding: chunked' -H 'Expect: 100-continue'"])
+def test_a_bootstrap_answers(account: Account, how: str) -> None:
+    assert shell(account, f"answer {how} </tmp/event", {"a": "b" * 5000}).result == {"a": "b" * 5000}
+
+
+@pytest.mark.parametrize(("lines", "error"), [
+    ("exit 0", "Runtime.ExitError"),
+    ("kill -SEGV $$", "Runtime.ExitError"),
+    ("head -c 100000 /dev/urandom >/dev/stderr; exit 3", "Runtime.ExitError"),
+    ("id=other; echo 1 | answer", "Runtime.ExitError"),
+    (r"printf '\377\376' | answer", "Runtime.InvalidResponse"),
+    ("head -c 250000 /dev/zero | answer", "Runtime.InvalidResponse"),
+    ("yes | head -c 300000 | answer; sleep 20", "Function.ResponseSizeTooLarge"),
+    ("yes", "Runtime.TooMuchOutput"),
+    ("for i in 1 2 3 4; do dd if=/dev/zero bs=50M | sleep 60 & done; wait", "Runtime.OutOfMemory"),
+])
+def test_a_program_that_misbehaves_fails(account: Account, lines: str, error: str) -> None:
+    assert shell(account, lines).error == error
+
+
+def test_nothing_outlives_an_invocation(account: Account) -> None:
+    sleep = long_sleep()
+    assert shell(account, f"trap '' TERM; setsid {sleep} & {sleep}", timeout=1).error == "Sandbox.Timedout"
+    assert shell(account, f"touch /tmp/left; setsid {sleep} & exit 1").error == "Runtime.ExitError"
+    wait_for(lambda: not runs(sleep), 20, "the end of its processes")
+    assert shell(account, "[ -e /tmp/left ] || echo 1 | answer").result == 1
+
+
+def test_processes_are_limited(account: Account) -> None:
+    assert 10 < python(account, """
+        for count in range(100):
+            try:
+                os.posix_spawn("/bin/sleep", ["sleep", "60"], {})
+            except BlockingIOError:
+                return count
+        """).result < 24
+
+
+def check_confinement(account: Account, *hidden: Path) -> None:
+    assert shell(account, """
+        found=$(
+            echo "$HIDDEN" | while read -r path; do [ ! -e "$path" ] || echo "sees $path"; done
+            for folder in / /etc /dev /dev/shm /usr/lib /var/task; do [ ! -w $folder ] || echo "writes $folder"; done
+            [ "$(stat -c %u /bin/)" != "$(id -u)" ] || echo "owns the system"
+            grep -q 'CapEff:.0*$' /proc/self/status || echo "has capabilities"
+            grep ' /proc proc ' /proc/mounts | tail -1 | grep -q ' ro,' || echo "writes /proc"
+            grep -q 'Seccomp:.2' /proc/self/status || echo "has no filter"
+            [ "$(ls /proc/self/fd | wc -l)" = 4 ] || echo "has descriptors"
+            ! grep -qs -e '--work[-]dir' /proc/[0-9]*/cmdline || echo "sees the runner"
+            ! head -c 5M /dev/zero >/tmp/large || echo "fills memory")
+        echo '"'$found'"' | answer
+        """, HIDDEN="\n".join(map(str, (account.node.data, Path(__file__), *hidden)))).result == ""
+
+
+def test_a_program_sees_and_changes_nothing_of_the_machine(account: Account) -> None:
+    check_confinement(account, account.node.directory / "runner")
+
+
+@pytest.mark.skipif(os.getuid() != 0, reason="the other tests have a runner that is not root")
+def test_a_runner_that_is_not_root(own_node: Node) -> None:
+    account = Account(own_node)
+    with tempfile.TemporaryDirectory() as directory:
+        os.chmod(directory, 0o755)
+        with running(own_node, Path(directory), "--tmp-mib", 4, user=65534):
+            check_confinement(account, Path(directory))
+            assert shell(account, "dd if=/dev/zero bs=200M | sleep 60").error == "Runtime.OutOfMemory"
+
+
+def test_port_and_id_are_not_enough_to_take_or_answer_an_event(account: Account) -> None:
+    """They are all that another function could learn."""
+    assert shell(account, """
+        port=${AWS_LAMBDA_RUNTIME_API#*:}
+        ask() { route=$1; shift; curl -s -o /dev/null -w '%{http_code}' "$@" "http://127.0.0.1:$port/2018-06-01/runtime/invocation/$route"; }
+        echo "[$(ask next), $(ask $id/response -d 1), $(ask $id/error -d 1 -H "Host: r0.runtime.internal:$port")]" | answer
+        """).result == [403, 403, 403]
+
+
+def test_invocations_at_once_get_their_own_events(account: Account) -> None:
+    function = account.function("any", zipped({"bootstrap": BOOTSTRAP + "answer </tmp/event", "large": bytes(2 << 20)}))
+    with ThreadPoolExecutor(20) as pool:
+        assert list(pool.map(lambda number: account.invoke(function, [number]).result[0], range(20))) == list(range(20))
+
+
+def test_bad_zips_harm_nothing(account: Account, tmp_path: Path) -> None:
+    (tmp_path / "mine").touch(0o600)
+    assert shell(account, "", files={"../out": "x"}).error == "Function.InvalidCode"
+    assert shell(account, "", files={"link": tmp_path, "link/out": "x"}).error is not None
+    assert shell(account, "[ -L link ] && [ ! -e link ] && echo 1 | answer", files={"link": tmp_path / "mine"}).result == 1
+    assert [(path.name, path.stat().st_mode & 0o777) for path in tmp_path.iterdir()] == [("mine", 0o600)]
+    assert shell(account, "", files={"bootstrap": "not executable"}).error == "Runtime.InvalidEntrypoint"
+
+
+def test_a_zip_that_lies_about_its_size(account: Account) -> None:
+    size = (251 << 20) + 12345
+    code = zipped({"bootstrap": bytes(size)}).replace(size.to_bytes(4, "little"), (1000).to_bytes(4, "little"))
+    assert account.invoke(account.function("any", code)).error == "Function.InvalidCode"
+
+
+def test_the_cache_is_bounded(account: Account) -> None:
+    name = new_name("")
+    for _ in range(3):
+        assert shell(account, f"wc -c <{name} | answer", files={name: os.urandom(600_000)}).result == 600_000
+    assert len(list((account.node.directory / "runner" / "work").rglob(name))) == 1
+
+
+def test_a_stop_ends_what_outlasts_its_grace_and_says_so(own_node: Node, tmp_path: Path) -> None:
+    sleep = long_sleep()
+    with ThreadPoolExecutor() as pool, running(own_node, tmp_path, "--shutdown-grace-seconds", 0) as runner:
+        outcome = pool.submit(shell, Account(own_node), sleep)
+        wait_for(lambda: runs(sleep), 25, "the function to run")
+        assert runner.stop() == 0 and not runs(sleep)
+        assert outcome.result().error == "Runner.Stopped"
+
+
+def test_a_runner_that_is_killed_leaves_no_program(own_node: Node, tmp_path: Path) -> None:
+    sleep = long_sleep()
+    with ThreadPoolExecutor() as pool, running(own_node, tmp_path) as runner:
+        pool.submit(shell, Account(own_node), sleep)
+        wait_for(lambda: runs(sleep), 25, "the function to run")
+        runner.kill()
+        own_node.kill()
+        wait_for(lambda: not runs(sleep), 20, "the function to end")
+
+
+def test_without_a_sandbox_programs_fail_and_the_rest_runs(own_node: Node, tmp_path: Path) -> None:
+    account = Account(own_node)
+    with running(own_node, tmp_path, PATH=str(tmp_path)) as runner:
+        assert "install bubblewrap" in runner.log and "install bubblewrap" in shell(account, "").answer["errorMessage"]
+        (tmp_path / "bwrap").write_text("#!/bin/sh\necho 'bwrap: not here'; exit 1\n")
+        (tmp_path / "bwrap").chmod(0o755)
+        assert "bwrap: not here" in shell(account, "").answer["errorMessage"]
+        assert account.invoke(account.function("conclave.generated")).error == "Function.InvalidEvent"
