@@ -54,6 +54,10 @@ class Dev:
     def pid(self, node: int = 1) -> int:
         return int((self.environment_file.parent / f"node-{node}" / "pid").read_text())
 
+    @property
+    def runner(self) -> int:
+        return int((self.environment_file.parent / "runner" / "pid").read_text())
+
     def shell(self, *lines: str) -> str:
         """What another terminal shows that was used with AWS before."""
         done = subprocess.run(
@@ -117,7 +121,7 @@ def test_a_directory_is_used_again(dev: Callable[..., Dev], tmp_path: Path) -> N
     first = dev("--directory", directory, "--nodes", "3")
     first.shell(*first.lines)
     before = first.environment_file.read_text()
-    nodes = [first.pid(number) for number in (1, 2, 3)]
+    nodes = [first.pid(number) for number in (1, 2, 3)] + [first.runner]
     assert "stop it first" in refusal(conclave("dev", "--directory", directory))
 
     # It crashes, and its nodes end all the same.
@@ -173,6 +177,37 @@ def test_a_node_that_crashes_comes_back_and_one_that_is_stopped_does_not(dev: Ca
     assert "no node is left" in running.text
 
 
+INVOKE = """
+import boto3, json
+trust = {"Statement": [{"Effect": "Allow", "Principal": {"Service": "lambda.amazonaws.com"}, "Action": "sts:AssumeRole"}]}
+iam, functions = boto3.client("iam"), boto3.client("lambda")
+role = iam.create_role(RoleName="rotation", AssumeRolePolicyDocument=json.dumps(trust))["Role"]["Arn"]
+functions.create_function(FunctionName="new", Role=role, Runtime="provided.al2023", Handler="conclave.generated", Code={})
+print(json.load(functions.invoke(FunctionName="new")["Payload"])["errorType"])
+print(len(iam.list_access_keys(UserName="conclave-runner")["AccessKeyMetadata"]))
+"""
+
+
+def test_a_runner_comes_and_goes_with_the_cluster(dev: Callable[..., Dev], tmp_path: Path) -> None:
+    first = dev("--directory", tmp_path / "kept")
+    assert first.end() == 0 and not runs(first.runner)
+    (first.environment_file.parent / "runner" / "credentials").unlink()
+
+    second = dev("--directory", tmp_path / "kept")
+    crashed = second.runner
+    os.kill(crashed, signal.SIGKILL)
+    wait_for(lambda: second.runner != crashed, START_SECONDS, "the runner to be started again")
+    shown = second.shell("export AWS_ENDPOINT_URL_LAMBDA=nowhere", second.lines[0], f"python -c {shlex.quote(INVOKE)}")
+    assert shown.split() == ["Function.InvalidEvent", "1"]
+
+
+def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:
+    running = dev("--python", "/no/python")
+    wait_for(lambda: "the runner has ended" in running.text, START_SECONDS, "the news")
+    assert running.end() == 0
+    assert not (dev("--no-runner").environment_file.parent / "runner").exists()
+
+
 def test_other_peoples_directories_are_left_alone(tmp_path: Path) -> None:
     (tmp_path / "env").write_text("mine")
     assert "holds other things" in refusal(conclave("dev", "--directory", tmp_path))
@@ -181,7 +216,7 @@ def test_other_peoples_directories_are_left_alone(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["env"]
 
 
-@pytest.mark.parametrize("options", [["--nodes", "0"], ["--nodes", "10"], ["--region", "../x"], ["--account", "1"]])
+@pytest.mark.parametrize("options", [["--nodes", "0"], ["--nodes", "10"], ["--region", "../x"], ["--account", "1"], ["--allow-url-host", "a/b"]])
 def test_bad_options_leave_nothing(tmp_path: Path, options: list) -> None:
     refusal(conclave("dev", *options, TMPDIR=str(tmp_path)))
     assert not list(tmp_path.iterdir())

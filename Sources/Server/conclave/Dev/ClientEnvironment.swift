@@ -11,7 +11,7 @@ struct ClientEnvironment {
     /// What would lead clients to another account or address.
     private static let redirections = [
         "AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_ENDPOINT_URL_SECRETS_MANAGER", "AWS_ENDPOINT_URL_IAM", "AWS_ENDPOINT_URL_STS",
-        "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
+        "AWS_ENDPOINT_URL_LAMBDA", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
     ]
 
     let file: String
@@ -22,6 +22,19 @@ struct ClientEnvironment {
     func create(_ credentials: AccessCredentials) throws {
         let lines = SecretBytes("export AWS_ACCESS_KEY_ID=\(credentials.accessKeyID)\nexport AWS_SECRET_ACCESS_KEY=", credentials.secret, "\n")
         try PrivateFile.write(lines.bytes, to: file)
+    }
+
+    /// Nil if somebody has taken it out.
+    func rootKey() throws -> AccessCredentials? {
+        try PrivateFile.read(file).withUnsafeBytes { text in
+            func value(_ name: String) -> UnsafeRawBufferPointer? {
+                let start = "export \(name)=".utf8
+                let line = text.split(separator: UInt8(ascii: "\n")).last { $0.starts(with: start) }
+                return line.map { UnsafeRawBufferPointer(rebasing: $0.dropFirst(start.count)) }
+            }
+            guard let id = value("AWS_ACCESS_KEY_ID"), let secret = value("AWS_SECRET_ACCESS_KEY") else { return nil }
+            return AccessCredentials(accessKeyID: String(decoding: id, as: UTF8.self), secret: SecretBytes(copying: secret))
+        }
     }
 
     /// Some clients want more than the others: the SDKs for JavaScript and Rust read AWS_REGION alone, and Node.js trusts the authority of

@@ -28,6 +28,11 @@ struct DevCommand: AsyncParsableCommand {
     @Option(help: "Access key id of the account's root; put its secret into \(OperatorInit.secretVariable). Chosen at random if not given.")
     var accessKeyID: String?
 
+    @Flag(help: "Start no runner of functions. Secrets rotate only while one runs.")
+    var noRunner = false
+
+    @OptionGroup(title: "Functions") var functions: RunnerHostOptions
+
     /// For ./Cluster/up: the nodes run on when they serve.
     @Flag(help: .hidden)
     var background = false
@@ -41,6 +46,7 @@ struct DevCommand: AsyncParsableCommand {
         if let nodes, !(1...Self.nodesMax).contains(nodes) {
             throw SettingsError(description: "a cluster on one machine has 1 to \(Self.nodesMax) nodes, not \(nodes)")
         }
+        _ = try functions.read()
         // A closed terminal ends it as Ctrl-C does.
         let events = ProcessEvents(hangup: .stop)
         let home = try DevDirectory(directory, mayHoldMore: background)
@@ -77,6 +83,7 @@ struct DevCommand: AsyncParsableCommand {
     private func start(_ cluster: inout LocalCluster, whenNew: (LocalCluster, AccessCredentials) async throws -> Void) async throws {
         if let nodes, nodes < cluster.nodes.count { FileHandles.print("the cluster has \(cluster.nodes.count) nodes, and none is removed\n") }
         try await cluster.start(count: nodes ?? 1, account: account, accessKeyID: accessKeyID, whenNew: whenNew)
+        await cluster.setRunner(options: noRunner ? nil : functions.arguments)
     }
 
     private func start(_ number: Int, of cluster: inout LocalCluster) async throws {

@@ -6,7 +6,7 @@ internal import OpenSSL
 
 /// A cluster whose nodes all run on this machine, each a process of its own: for `conclave dev` and for the scripts in Cluster/.
 ///
-/// It has a folder named after its region, with a file `env` for clients, the authority's certificate, and a folder for each node.
+/// It has a folder named after its region, with a file `env` for clients, the authority's certificate, and a folder for each node and the runner.
 struct LocalCluster {
     private static let patience = Swift.Duration.seconds(60)
     /// Nodes finish the requests that they have.
@@ -19,6 +19,7 @@ struct LocalCluster {
     let isTied: Bool
     let events: ProcessEvents
     private(set) var nodes: [LocalNode]
+    private var runner: LocalRunner
 
     /// - Parameter directory: May hold clusters of other regions.
     init(region: String, in directory: String, isTied: Bool, events: ProcessEvents) {
@@ -27,6 +28,7 @@ struct LocalCluster {
         self.isTied = isTied
         self.events = events
         nodes = Self.nodes(in: folder)
+        runner = LocalRunner(in: folder, isTied: isTied)
     }
 
     private static func nodes(in folder: String) -> [LocalNode] {
@@ -184,6 +186,21 @@ struct LocalCluster {
         return hasMajority
     }
 
+    /// Has one runner of functions run. A cluster is of use without it, so a failure is only told.
+    ///
+    /// - Parameter options: Nil for no runner.
+    mutating func setRunner(options: [String]?) async {
+        guard let options else { return await runner.stop() }
+        do {
+            let endpoints = try endpoints()
+            try DurableFile.makeDirectory(runner.folder)
+            let user = RunnerUser(endpoint: endpoints[0], authoritiesFile: authoritiesFile, region: region)
+            try await user.provideKey(in: runner.credentialsFile, root: try environment.rootKey())
+            let place = ["--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle", authoritiesFile]
+            try await runner.run(with: place + options)
+        } catch { FileHandles.say("no runner of functions was started, so no secret rotates: \(error)") }
+    }
+
     // MARK: Waiting
 
     /// Every node serves and votes, and none is behind.
@@ -235,12 +252,17 @@ struct LocalCluster {
                 case .failed: FileHandles.say(nodes[index].obituary)
                 }
             }
+            runner.watch()
             guard nodes.contains(where: { $0.process != nil }) else { throw SettingsError(description: "no node is left") }
             try await Task.sleep(for: Self.pause)
         }
     }
 
-    func stop() async { await Self.stop(nodes) }
+    /// The runner first: it reports to the nodes.
+    mutating func stop() async {
+        await runner.stop()
+        await Self.stop(nodes)
+    }
 
     /// Returns when none of them runs.
     private static func stop(_ nodes: [LocalNode]) async {
