@@ -31,7 +31,7 @@ func folder(_ path: String, _ targets: [Target]) -> [Target] {
 
 let package = Package(
     name: "conclave",
-    products: [.executable(name: "conclave", targets: ["conclave"])],
+    products: [.executable(name: "conclave", targets: ["conclave"]), .executable(name: "conclave-database", targets: ["conclave-database"])],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
@@ -46,6 +46,8 @@ let package = Package(
             .target(name: "CChecksum"),
             .target(name: "CLinux"),
             .target(name: "CLMDB", linkerSettings: [.linkedLibrary("lmdb")]),
+            .systemLibrary(name: "CPostgreSQL"),
+            .systemLibrary(name: "CMariaDB"),
             .target(name: "Threads", dependencies: ["CLinux"], swiftSettings: strict),
             .target(name: "Files", swiftSettings: strict),
             .target(name: "ByteCodec", swiftSettings: spans),
@@ -108,6 +110,8 @@ let package = Package(
                     .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 ],
                 swiftSettings: strict),
+            // A program of its own, so that no node links a database's library.
+            .executableTarget(name: "conclave-database", dependencies: ["CPostgreSQL", "CMariaDB", "COpenSSL"], swiftSettings: strict),
         ]),
 
         // Proof: what breaks, and what notices; none of it ships.
