@@ -70,6 +70,11 @@ missing_packages() {
         compgen -G "/usr/include/$1" >/dev/null || compgen -G "/usr/include/*/$1" >/dev/null \
             || compgen -G "/usr/local/include/$1" >/dev/null || echo "$2"
     done
+    compgen -G '/usr/include/*/libpq-fe.h' >/dev/null || [[ -e /usr/include/libpq-fe.h ]] || echo libpq-dev
+    compgen -G '/usr/include/*/mariadb_version.h' >/dev/null || echo libmariadb-dev
+    # The runner's: its sandbox, and what unpacks a function.
+    command -v bwrap >/dev/null 2>&1 || echo bubblewrap
+    command -v unzip >/dev/null 2>&1 || echo unzip
     command -v curl >/dev/null 2>&1 || echo curl
     command -v openssl >/dev/null 2>&1 || echo openssl
     if ! command -v python3 >/dev/null 2>&1; then
@@ -78,6 +83,9 @@ missing_packages() {
     elif ! python3 -c 'import ensurepip, venv' >/dev/null 2>&1; then
         echo python3-venv
     fi
+    # pip compiles PyGreSQL.
+    command -v gcc >/dev/null 2>&1 || echo gcc
+    [[ -e "$(python3 -c 'import sysconfig; print(sysconfig.get_path("include"))' 2>/dev/null)/Python.h" ]] || echo python3-dev
 }
 
 # fault_packages: what the faults of ./Cluster/chaos need and is not there: namespaces and filters as root, file systems
@@ -116,6 +124,20 @@ ensure_packages() {
     packages_result="installed ${wanted[*]}"
 }
 
+# ensure_databases: the programs of PostgreSQL's and MariaDB's servers, which tests start for themselves. No server is set up or started:
+# MariaDB's core packages have no service, and PostgreSQL's package is told meanwhile to make no cluster.
+ensure_databases() {
+    local setting=/etc/postgresql-common/createcluster.d/conclave-tests.conf
+    PATH="$PATH:/usr/sbin" command -v mariadbd >/dev/null 2>&1 || install_packages mariadb-server-core mariadb-client-core
+    ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null 2>&1 || return 0
+    install_packages postgresql-common
+    (
+        trap 'as_root rm -f "$setting"' EXIT
+        echo 'create_main_cluster = false' | as_root install -D -m 644 /dev/stdin "$setting"
+        install_packages postgresql
+    )
+}
+
 # ensure_venv SET PACKAGE...: a virtual environment with these packages, at the versions that
 # requirements.txt pins. Sets `venv_result`. Nothing is asked of the index when the set is already there.
 # shellcheck disable=SC2034 # read by the scripts that source this
@@ -146,7 +168,7 @@ release_build=(swift build -c release --static-swift-stdlib -Xcc "-ffile-prefix-
 build_release() {
     [[ -z "${CONCLAVE_BINARY:-}" ]] || return 0
     need_swift
-    (cd "$root" && "${release_build[@]}" --product conclave)
+    (cd "$root" && "${release_build[@]}" --product conclave && "${release_build[@]}" --product conclave-database)
 }
 
 # ---------------------------------------------------------------- nodes

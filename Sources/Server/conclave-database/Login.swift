@@ -1,0 +1,80 @@
+import Glibc
+
+/// Where and as whom to log in: a secret's JSON, checked.
+struct Login {
+    enum Encryption {
+        case verified
+        case plain
+        /// For a server on this machine, where nobody stands between who could force the second.
+        case verifiedOrPlain
+    }
+
+    let host: String
+    let port: UInt16
+    let encryption: Encryption
+    var database: String?
+    let user: String
+    var password: String
+
+    /// `name` is what errors call the value.
+    init(_ value: SecretValue?, named name: String, for engine: Engine) throws(Failure) {
+        guard let members = value?.members else { throw Failure(.secret, "\(name) is missing") }
+        func wrong(_ key: String, _ rule: String) -> Failure { Failure(.secret, "\"\(key)\" in \(name) must be \(rule)") }
+        func text(_ key: String) throws(Failure) -> String {
+            guard let member = members[key] else { throw Failure(.secret, "\(name) has no \"\(key)\"") }
+            guard case .text(let text) = member, !text.isEmpty, !text.utf8.contains(0) else { throw wrong(key, "text, not empty and without NUL") }
+            return text
+        }
+
+        guard engine.names.contains(try text("engine")) else { throw wrong("engine", "one of \(engine.names.joined(separator: ", "))") }
+        host = try text("host")
+        // The libraries would also take a socket's path, or a list.
+        guard Self.isHost(host) else { throw wrong("host", "one name or IP address, without a port") }
+        user = try text("username")
+        password = try text("password")
+        switch members["dbname"] {
+        case nil, .text(""): database = nil
+        default: database = try text("dbname")
+        }
+
+        let port: UInt16? =
+            switch members["port"] {
+            case nil: engine.defaultPort
+            case .number(let number): UInt16(exactly: number)
+            case .text(let text): UInt16(text)
+            default: nil
+            }
+        guard let port, port > 0 else { throw wrong("port", "a number from 1 to 65535") }
+        self.port = port
+
+        switch members["ssl"] {
+        case nil: encryption = Self.isLoopback(host) ? .verifiedOrPlain : .verified
+        case .flag(let isOn): encryption = isOn ? .verified : .plain
+        case .text(let text) where text.lowercased() == "true": encryption = .verified
+        case .text(let text) where text.lowercased() == "false": encryption = .plain
+        default: throw wrong("ssl", "true or false")
+        }
+    }
+
+    var server: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+
+    /// The user with whom this one takes turns.
+    var alternateUser: String {
+        let suffix = "_clone".utf8
+        guard user.utf8.suffix(suffix.count).elementsEqual(suffix) else { return user + String(suffix) }
+        return String(decoding: user.utf8.dropLast(suffix.count), as: UTF8.self)
+    }
+
+    /// Byte by byte, as databases compare: `==` takes two spellings of one letter for the same.
+    func isOf(_ other: String) -> Bool { user.utf8.elementsEqual(other.utf8) }
+
+    private static func isHost(_ text: String) -> Bool {
+        var address = in6_addr()
+        return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) } || inet_pton(AF_INET6, text, &address) == 1
+    }
+
+    private static func isLoopback(_ host: String) -> Bool {
+        var address = in_addr()
+        return host == "localhost" || host == "::1" || (inet_pton(AF_INET, host, &address) == 1 && UInt32(bigEndian: address.s_addr) >> 24 == 127)
+    }
+}

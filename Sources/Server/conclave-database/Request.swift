@@ -1,0 +1,50 @@
+internal import FoundationEssentials
+
+/// What the runner asks for.
+struct Request: Decodable {
+    enum Users: String, Decodable { case single, alternating }
+    enum Action: String, Decodable { case set, test, check }
+
+    let engine: Engine
+    let users: Users
+    let action: Action
+    let current: SecretValue
+    let pending: SecretValue?
+    let previous: SecretValue?
+    /// Of the secret that `masterarn` names.
+    let administrator: SecretValue?
+
+    init(json: Data) throws(Failure) {
+        // The decoder's own words may quote the input.
+        guard let request = try? JSONDecoder().decode(Request.self, from: json) else {
+            throw Failure(.request, "it must be a JSON object with engine, users, action and current")
+        }
+        self = request
+    }
+}
+
+enum Engine: String, Decodable {
+    case postgresql, mysql
+
+    /// What a secret may call it.
+    var names: [String] { self == .postgresql ? ["postgres", "postgresql", "aurora-postgresql"] : ["mysql", "mariadb", "aurora-mysql"] }
+    var defaultPort: UInt16 { self == .postgresql ? 5432 : 3306 }
+}
+
+/// The JSON of one version, not checked yet: a previous version that is of no use must not stop a rotation.
+struct SecretValue: Decodable {
+    enum Member: Decodable {
+        case text(String), number(Int), flag(Bool), other
+
+        init(from decoder: any Decoder) {
+            self = (try? .text(String(from: decoder))) ?? (try? .flag(Bool(from: decoder))) ?? (try? .number(Int(from: decoder))) ?? .other
+        }
+    }
+
+    /// Without those that are null.
+    let members: [String: Member]
+
+    init(from decoder: any Decoder) {
+        members = (try? [String: Member?](from: decoder))?.compactMapValues { $0 } ?? [:]
+    }
+}
