@@ -1,0 +1,245 @@
+"""Real database servers on the loopback, each in a folder of its own, with TLS and a log of every statement."""
+from __future__ import annotations
+
+import os
+import secrets
+import shutil
+import signal
+import subprocess
+import tempfile
+from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any
+
+import pgdb
+import pymysql
+import pytest
+
+from harness.network import free_ports
+from support.certificates import Authority
+from support.node import new_value
+from support.waiting import wait_for
+
+START_SECONDS = 90
+# Neither server runs as root.
+AS_USER: dict = {"user": "nobody", "group": "nogroup", "extra_groups": []} if os.geteuid() == 0 else {}
+ERRORS = (pgdb.Error, pymysql.Error)
+
+
+class Login(dict):
+    """A secret's JSON, which a failing test prints without its password."""
+
+    def __repr__(self) -> str:
+        return repr({**self, "password": "..."})
+
+    def but(self, **changes: Any) -> Login:
+        """None takes a member away."""
+        return Login({key: value for key, value in {**self, **changes}.items() if value is not None})
+
+
+def program(name: str) -> str:
+    folders = [*map(str, sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)), os.environ["PATH"], "/usr/sbin"]
+    found = shutil.which(name, path=os.pathsep.join(folders))
+    assert found, f"{name} is missing: ./Tests/run --clients installs it"
+    return found
+
+
+class Database(ABC):
+    """Has a database `shop` with a table `orders`, and an administrator who is no superuser and has what docs/databases.md asks for."""
+
+    engine: str  # in a secret
+    kind: str  # in the name of a ready-made function
+    stop_signal: int
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.data, self.log = folder, folder / "data", folder / "log"
+        (self.port,) = free_ports(1)
+        self.authority = Authority(folder)
+        self.certificate, self.key = self.authority.issue()
+        self.administrator = self.login("keeper")
+        self.process: subprocess.Popen | None = None
+        self.log.touch()
+        for path in (folder, *folder.iterdir()) if AS_USER else ():
+            shutil.chown(path, AS_USER["user"], AS_USER["group"])
+
+    @abstractmethod
+    def set_up(self) -> None: ...
+
+    @abstractmethod
+    def command(self, tls: bool) -> list: ...
+
+    @abstractmethod
+    def connect(self, login: dict | None) -> Any:
+        """None: as the superuser, through the socket in the server's folder."""
+
+    @abstractmethod
+    def add(self, login: Login) -> None: ...
+
+    def login(self, user: str) -> Login:
+        return Login(engine=self.engine, host="127.0.0.1", port=self.port, dbname="shop", username=user, password=new_value(), ssl=True)
+
+    def new_user(self, ending: str = "") -> Login:
+        """One who may read the orders."""
+        login = self.login(f"u{secrets.token_hex(4)}{ending}")
+        self.add(login)
+        return login
+
+    def sql(self, *statements: str, login: dict | None = None) -> list:
+        """The rows of the last one."""
+        with closing(self.connect(login)) as connection:
+            cursor = connection.cursor()
+            for statement in statements:
+                cursor.execute(statement)
+            return [tuple(row) for row in cursor.fetchall()] if cursor.description else []
+
+    def accepts(self, login: dict) -> bool:
+        """Whether a new login works. Who is let in must be able to read the orders."""
+        try:
+            return self.sql("SELECT item FROM orders", login=login) == [("tea",)]
+        except ERRORS as error:
+            if "password authentication failed" in str(error) or error.args[0] in (1045, 1698):
+                return False
+            raise
+
+    def has_logged(self, login: Login) -> bool:
+        """Whether the password is in the log."""
+        return login["password"].encode() in self.log.read_bytes()
+
+    def spawn(self, *command: object) -> subprocess.Popen:
+        with self.log.open("ab") as log:
+            return subprocess.Popen(
+                [*map(str, command)], cwd=self.folder, env={"PATH": "/usr/bin:/bin", "TMPDIR": str(self.folder)}, stdin=subprocess.DEVNULL,
+                stdout=log, stderr=log, **AS_USER)
+
+    def initialise(self, *command: object) -> None:
+        assert self.spawn(*command).wait(START_SECONDS) == 0, self.log.read_text()
+        self.start()
+
+    def start(self, tls: bool = True) -> None:
+        process = self.process = self.spawn(*self.command(tls))
+
+        def answers() -> bool:
+            assert process.poll() is None, self.log.read_text(errors="replace")[-600:]
+            try:
+                return bool(self.sql("SELECT 1"))
+            except ERRORS:
+                return False
+
+        wait_for(answers, START_SECONDS, f"{self.engine} to start")
+
+    def stop(self) -> None:
+        if self.process is not None:
+            self.process.send_signal(self.stop_signal)
+            self.process.wait(START_SECONDS)
+
+    @contextmanager
+    def down(self) -> Iterator[None]:
+        """Afterwards it runs as usual, also if the test has started it otherwise."""
+        self.stop()
+        try:
+            yield
+        finally:
+            self.stop()
+            self.start()
+
+
+class PostgreSQL(Database):
+    engine, kind, stop_signal = "postgres", "postgresql", signal.SIGINT
+    _own_database = "postgres"
+
+    def set_up(self) -> None:
+        self.initialise(program("initdb"), "--no-sync", "--username=postgres", "--encoding=UTF8", "--auth=trust", self.data)
+        self.sql("CREATE DATABASE shop")
+        self._own_database = "shop"
+        self.sql("CREATE TABLE orders AS SELECT 'tea' AS item", f"CREATE ROLE keeper LOGIN CREATEROLE PASSWORD '{self.administrator['password']}'")
+
+    def command(self, tls: bool) -> list:
+        rules = self.folder / "hba.conf"
+        rules.write_text("local all all trust\nhost all trusted 127.0.0.0/8 trust\nhost all all 127.0.0.0/8 scram-sha-256\n")
+        rules.chmod(0o644)
+        return [
+            program("postgres"), "-D", self.data, "-k", self.folder, "-h", "127.0.0.1", "-p", self.port, "--fsync=off", "--shared_buffers=8MB",
+            "--log_statement=all", f"--hba_file={rules}", f"--ssl={tls}", f"--ssl_cert_file={self.certificate}", f"--ssl_key_file={self.key}",
+        ]
+
+    def connect(self, login: dict | None) -> Any:
+        if login is None:
+            connection = pgdb.connect(host=f"{self.folder}:{self.port}", user="postgres", database=self._own_database)
+        else:
+            connection = pgdb.connect(host=f"127.0.0.1:{self.port}", user=login["username"], password=login["password"], database="shop")
+        connection.autocommit = True
+        return connection
+
+    def add(self, login: Login) -> None:
+        user = '"' + login["username"].replace('"', '""') + '"'
+        self.sql(f"CREATE ROLE {user} LOGIN PASSWORD '{login['password']}' ADMIN keeper", f"GRANT SELECT ON orders TO {user}")
+
+
+class MariaDB(Database):
+    engine, kind, stop_signal = "mariadb", "mysql", signal.SIGTERM
+
+    def set_up(self) -> None:
+        self.initialise(*self.installer())
+        self.sql(
+            "CREATE DATABASE shop", "CREATE TABLE shop.orders AS SELECT 'tea' AS item",
+            f"CREATE USER keeper IDENTIFIED BY '{self.administrator['password']}'", "GRANT CREATE USER ON *.* TO keeper",
+            "GRANT SELECT ON mysql.* TO keeper", "GRANT ALL ON shop.* TO keeper WITH GRANT OPTION")
+
+    def storage(self) -> list:
+        return ["--no-defaults", f"--datadir={self.data}", "--innodb-buffer-pool-size=16M", "--innodb-flush-method=nosync", "--skip-name-resolve"]
+
+    def installer(self) -> list:
+        return [program("mariadb-install-db"), *self.storage(), "--innodb-log-file-size=4M", "--auth-root-authentication-method=normal", "--skip-test-db"]
+
+    def server(self, tls: bool) -> list:
+        return [program("mariadbd"), *self.storage(), "--innodb-log-file-size=4M", *([] if tls else ["--skip-ssl"])]
+
+    def command(self, tls: bool) -> list:
+        return [
+            *self.server(tls), "--bind-address=127.0.0.1", f"--port={self.port}", f"--socket={self.folder}/socket", "--general-log",
+            f"--general-log-file={self.log}", *([f"--ssl-cert={self.certificate}", f"--ssl-key={self.key}"] if tls else []),
+        ]
+
+    def connect(self, login: dict | None) -> Any:
+        if login is None:
+            return pymysql.connect(unix_socket=f"{self.folder}/socket", user="root", autocommit=True, ssl_disabled=True)
+        return pymysql.connect(
+            host="127.0.0.1", port=self.port, user=login["username"], password=login["password"].encode(), database="shop", autocommit=True,
+            ssl={"ca": str(self.authority.file)})
+
+    def add(self, login: Login) -> None:
+        user = "`" + login["username"].replace("`", "``") + "`"
+        self.sql(f"CREATE USER {user} IDENTIFIED BY '{login['password']}'", f"GRANT SELECT ON shop.orders TO {user}")
+
+
+class MySQL(MariaDB):
+    """Debian has none: CONCLAVE_MYSQLD names its server."""
+
+    engine = "mysql"
+
+    def installer(self) -> list:
+        return [os.environ["CONCLAVE_MYSQLD"], *self.storage(), "--initialize-insecure"]
+
+    def server(self, tls: bool) -> list:
+        return [os.environ["CONCLAVE_MYSQLD"], *self.storage(), "--mysqlx=off", *([] if tls else ["--tls-version="])]
+
+
+# For a fixture's `params`. The tests of one server stay in one process, which starts it once.
+SERVERS = [
+    pytest.param(server, id=server.engine, marks=pytest.mark.xdist_group(server.engine))
+    for server in (PostgreSQL, MariaDB, *([MySQL] if "CONCLAVE_MYSQLD" in os.environ else []))
+]
+
+
+@contextmanager
+def serving(server: type[Database]) -> Iterator[Database]:
+    # Not among pytest's folders, which another user cannot enter, and whose names can be too long for a socket.
+    with tempfile.TemporaryDirectory(prefix="conclave-database-", dir="/tmp") as folder:
+        database = server(Path(folder))
+        try:
+            database.set_up()
+            yield database
+        finally:
+            database.stop()

@@ -1,0 +1,35 @@
+"""The network in front of a server on the loopback, for a test to cut."""
+from __future__ import annotations
+
+import select
+import socket
+import socketserver
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Callable
+
+
+@contextmanager
+def relay(port: int, is_cut: Callable[[], bool] = lambda: False, host: str = "127.0.0.1") -> Iterator[int]:
+    """A port of `host` that leads to `port`. `is_cut` is asked for each new connection, which is then dropped."""
+
+    class Forward(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            if is_cut():
+                return
+            with suppress(OSError), socket.create_connection(("127.0.0.1", port)) as inner:
+                other = {self.request: inner, inner: self.request}
+                while True:
+                    source = select.select(list(other), [], [])[0][0]
+                    if not (data := source.recv(65536)):
+                        return
+                    other[source].sendall(data)
+
+    with socketserver.ThreadingTCPServer((host, 0), Forward) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield server.server_address[1]
+        finally:
+            server.shutdown()

@@ -1,0 +1,206 @@
+"""conclave-database by itself, against real servers: what it does to them, and what it refuses."""
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.certificates import Authority
+from support.databases import SERVERS, Database, Login, serving
+from support.node import MARKER, executable, new_value
+from support.relay import relay
+
+BOTH = pytest.mark.parametrize("users", ["single", "alternating"])
+SET, SET_ALREADY, WORKS = "The new password is set.", "The new password is set already.", "The new password works."
+
+
+@pytest.fixture(scope="module", params=SERVERS)
+def database(request: pytest.FixtureRequest) -> Iterator[Database]:
+    with serving(request.param) as started:
+        yield started
+
+
+def answer(text: str, **environment: str) -> str:
+    program = Path(executable()).with_name("conclave-database")
+    done = subprocess.run([program], input=text, env=environment, capture_output=True, text=True, timeout=90)
+    tells_a_password = MARKER in done.stdout + done.stderr
+    assert not tells_a_password
+    message = json.loads(done.stdout)["message"]
+    assert done.returncode == (0 if message.startswith(("The new password", "Network: ")) else 1), message
+    return message
+
+
+def ask(database: Database, action: str, users: str, current: Login, pending: Login | None = None, trust: Path | None = None, **more: Any) -> str:
+    request = {"engine": database.kind, "users": users, "action": action, "current": current, "pending": pending or current}
+    return answer(json.dumps({**request, "administrator": database.administrator, **more}), SSL_CERT_FILE=str(trust or database.authority.file))
+
+
+def after(login: Login, users: str, ending: str = "") -> Login:
+    user = login["username"]
+    other = user.removesuffix("_clone") if user.endswith("_clone") else f"{user}_clone"
+    return login.but(username=user if users == "single" else other, password=new_value(ending))
+
+
+@BOTH
+def test_steps_may_be_repeated_and_leave_no_password_in_the_log(database: Database, users: str) -> None:
+    current = database.new_user()
+    for _ in range(3):
+        pending = after(current, users)
+        assert ask(database, "test", users, current, pending).startswith("Login failed: AWSPENDING")
+        assert [ask(database, action, users, current, pending) for action in ("set", "set", "test")] == [SET, SET_ALREADY, WORKS]
+        assert database.accepts(pending) and database.accepts(current) == (users == "alternating")
+        assert not database.has_logged(pending)
+        current = pending
+
+
+@BOTH
+def test_names_and_passwords_stay_text(database: Database, users: str) -> None:
+    current = database.new_user("É'\"`\\ TO @;--")
+    for _ in range(2):
+        pending = after(current, users, "'\"`\\'); -- %s $$ é€\\")
+        assert ask(database, "check", users, current).startswith("Network: ")
+        assert ask(database, "set", users, current, pending) == SET
+        assert database.accepts(pending)
+        current = pending
+    assert ask(database, "check", "single", current.but(dbname="dbname=shop")).startswith("Login failed")
+
+
+def test_the_previous_password_helps_where_the_current_one_was_never_set(database: Database) -> None:
+    previous = database.new_user()
+    current, pending = after(previous, "single"), after(previous, "single")
+    for useless in (None, "no object", database.new_user(), previous.but(host="localhost")):
+        assert ask(database, "set", "single", current, pending, previous=useless).startswith("Login failed: AWSCURRENT")
+    assert ask(database, "set", "single", current, pending, previous=previous) == SET
+    assert database.accepts(pending)
+
+
+@BOTH
+def test_no_other_user_or_server_is_touched(database: Database, users: str) -> None:
+    current, other = database.new_user(), database.new_user()
+    pending = after(current, users)
+    for action in ("set", "test"):
+        assert "another user" in ask(database, action, users, current, other)
+        assert "another host" in ask(database, action, users, current, pending.but(host="localhost"))
+    assert ask(database, "set", users, current.but(password=new_value()), pending).startswith("Login failed: AWSCURRENT")
+    assert database.accepts(current) and database.accepts(other) and not database.accepts(pending)
+
+
+def test_the_administrator_is_a_third_user_of_the_same_server(database: Database) -> None:
+    current, keeper = database.new_user(), database.administrator
+    pending = after(current, "alternating")
+    with relay(database.port) as port:
+        cases = [(None, "is missing"), (keeper.but(host=None), 'no "host"'), (keeper.but(port=port), "another host"), (pending, "one of the two")]
+        for administrator, words in cases:
+            assert words in ask(database, "set", "alternating", current, pending, administrator=administrator)
+
+
+def test_a_check_changes_nothing_and_says_what_failed(database: Database) -> None:
+    current = database.new_user()
+    table = "pg_authid ORDER BY 1" if database.kind == "postgresql" else "mysql.user ORDER BY 1, 2"
+    before = database.sql(f"SELECT * FROM {table}")
+    for users in ("single", "alternating"):
+        assert "Connection: TLS, verified. Login: AWSCURRENT works. Rights: " in ask(database, "check", users, current)
+    assert database.sql(f"SELECT * FROM {table}") == before
+    with relay(database.port, lambda: True) as port:
+        for ssl in (True, False):
+            assert ask(database, "check", "single", current.but(port=port, ssl=ssl)).startswith("Connection failed")
+    assert ask(database, "check", "single", current.but(password=new_value())).startswith("Login failed: AWSCURRENT")
+    mistaken = database.administrator.but(password=new_value())
+    assert ask(database, "check", "alternating", current, administrator=mistaken).startswith("Login failed: the administrator")
+    assert ask(database, "check", "alternating", current, administrator=database.new_user()).startswith("Rights failed")
+
+
+def test_tls_is_verified_and_never_given_up_against_the_secrets_word(database: Database, tmp_path: Path) -> None:
+    current = database.new_user()
+    assert "TLS, verified" in ask(database, "check", "single", current.but(ssl=None, host="localhost", port=str(database.port)))
+    assert "not encrypted" in ask(database, "check", "single", current.but(ssl="False"))
+    said = ask(database, "check", "single", current, trust=Authority(tmp_path).file)
+    assert said.startswith("Connection failed") and "--trust-file" in said
+    with relay(database.port, host="127.0.0.2") as port:
+        assert ask(database, "check", "single", current.but(host="127.0.0.2", port=port)).startswith("Connection failed"), "not the certificate's"
+    with database.down():
+        assert ask(database, "check", "single", current).startswith("Network failed")
+        database.start(tls=False)
+        assert ask(database, "check", "single", current).startswith("Connection failed")
+        assert "not encrypted" in ask(database, "check", "single", current.but(ssl=None))
+        # The same server, by a spelling that the program does not know for its own machine.
+        assert ask(database, "check", "single", current.but(ssl=None, host="127.1")).startswith("Connection failed")
+
+
+def test_what_is_special_to_the_engine(database: Database) -> None:
+    if database.kind == "postgresql":
+        tables_belong_to_both_users(database)
+        what_postgresql_would_take_silently_is_refused(database)
+    else:
+        a_clone_that_was_left_half_made_is_completed(database)
+        a_replica_is_refused(database)
+
+
+def tables_belong_to_both_users(database: Database) -> None:
+    current = database.new_user()
+    pending = after(current, "alternating")
+    database.sql(f"GRANT CREATE ON SCHEMA public TO {current['username']}")
+    assert ask(database, "set", "alternating", current, pending) == SET
+    database.sql("CREATE TABLE made_by_the_clone ()", login=pending)
+    database.sql("DROP TABLE made_by_the_clone", login=current)
+    assert ask(database, "set", "single", pending, after(pending, "single")) == SET
+
+
+def what_postgresql_would_take_silently_is_refused(database: Database) -> None:
+    assert "63 bytes" in ask(database, "check", "alternating", database.new_user("x" * 54))
+    trusted = database.login("trusted")
+    database.add(trusted)
+    assert "without a password" in ask(database, "set", "single", trusted, after(trusted, "single"))
+
+
+def a_clone_that_was_left_half_made_is_completed(database: Database) -> None:
+    current = database.login("local")
+    pending = after(current, "alternating")
+    account, clone = "local@'127.0.0.%'", "local_clone@'127.0.0.%'"
+    is_mariadb = database.engine == "mariadb"
+    database.sql(
+        f"CREATE USER {account} IDENTIFIED BY '{current['password']}' REQUIRE SSL WITH MAX_USER_CONNECTIONS 7", "CREATE ROLE clerk",
+        f"GRANT SELECT ON shop.* TO {account} WITH GRANT OPTION", f"GRANT INSERT ON `to TO be`.* TO {account}", f"GRANT clerk TO {account}",
+        f"SET DEFAULT ROLE clerk {'FOR' if is_mariadb else 'TO'} {account}", "GRANT clerk TO keeper WITH ADMIN OPTION",
+        "GRANT UPDATE ON mysql.* TO keeper")
+    for action in ("check", "set"):
+        assert ask(database, action, "alternating", current, pending).startswith("Rights failed")
+    database.sql("GRANT INSERT ON `to TO be`.* TO keeper WITH GRANT OPTION")
+    assert ask(database, "set", "alternating", current, pending) in (SET, SET_ALREADY)
+
+    def grants(name: str) -> set:
+        return {line.replace("_clone", "").partition(" IDENTIFIED")[0] for (line,) in database.sql(f"SHOW GRANTS FOR {name}")}
+
+    assert grants(clone) == grants(account)
+    assert database.sql("SELECT ssl_type, max_user_connections FROM mysql.user WHERE user = 'local_clone'") == [("ANY", 7)]
+    assert "clerk" in database.sql("SELECT CURRENT_ROLE()", login=pending)[0][0]
+    database.sql("REVOKE UPDATE ON mysql.* FROM keeper")
+
+
+def a_replica_is_refused(database: Database) -> None:
+    current = database.new_user()
+    database.sql("SET GLOBAL read_only = 1")
+    said = ask(database, "check", "single", current)
+    database.sql("SET GLOBAL read_only = 0")
+    assert "read-only" in said
+
+
+def test_a_wrong_member_is_named(database: Database) -> None:
+    current = database.new_user()
+    wrong = {
+        "engine": [None, "oracle"], "host": [None, "", str(database.folder), "127.0.0.1,localhost"], "port": [0, 65536, "many", 1.5, True],
+        "username": [None, 7, "a\0b"], "password": [None, "", new_value("\0")], "dbname": [[]], "ssl": ["perhaps", 1],
+    }
+    for key, values in wrong.items():
+        for value in values:
+            said = ask(database, "check", "single", current.but(**{key: value}))
+            assert said.startswith("The secret cannot be rotated") and f'"{key}"' in said
+
+
+def test_what_is_no_request_is_not_quoted() -> None:
+    for text in ("", "[]", new_value(), json.dumps({"engine": new_value()}), "[" * 100_000, " " * 3_000_000):
+        assert answer(text).startswith("The request is wrong")
