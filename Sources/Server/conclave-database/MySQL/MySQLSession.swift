@@ -117,7 +117,8 @@ struct MySQLSession: Session {
             try connection.run(statement("'*\(digits)'"))
             return true
         } catch {
-            guard connection.lastCode == ER_OPTION_PREVENTS_STATEMENT else { throw error }
+            // ALTER USER says the second, whatever its reason is.
+            guard [ER_OPTION_PREVENTS_STATEMENT, ER_CANNOT_USER].contains(connection.lastCode) else { throw error }
             return false
         }
     }
