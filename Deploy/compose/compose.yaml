@@ -53,7 +53,29 @@ services:
     volumes: ["node-3:/var/lib/conclave"]
     ports: ["127.0.0.1:8463:8443"]
 
+  # Runs the functions that rotate secrets. It needs a key, and so starts only when asked for.
+  runner:
+    profiles: [runner]
+    image: ${CONCLAVE_RUNNER_IMAGE:-conclave-runner:0.5.0}
+    command: [function, runner, --work-dir=/var/cache/conclave-runner]
+    restart: unless-stopped
+    init: true
+    read_only: true
+    cap_drop: [ALL]
+    # Docker's defaults for the last three forbid the namespaces and mounts of which bubblewrap makes a sandbox.
+    security_opt: ["no-new-privileges:true", seccomp=unconfined, apparmor=unconfined, systempaths=unconfined]
+    ulimits: {core: 0}
+    stop_grace_period: 60s
+    environment:
+      AWS_ENDPOINT_URL: https://node-1:8443,https://node-2:8443,https://node-3:8443
+      AWS_REGION: us-east-1
+      AWS_CA_BUNDLE: /run/conclave/ca.pem
+      AWS_ACCESS_KEY_ID: ${RUNNER_ACCESS_KEY_ID:-}
+      AWS_SECRET_ACCESS_KEY: ${RUNNER_SECRET_ACCESS_KEY:-}
+    volumes: ["runner:/var/cache/conclave-runner", "./ca.pem:/run/conclave/ca.pem:ro"]
+
 volumes:
+  runner:
   node-1:
   node-2:
   node-3:

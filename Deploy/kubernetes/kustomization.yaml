@@ -1,12 +1,16 @@
 # kubectl apply -k Deploy/kubernetes, after the steps of docs/containers.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
+# Add runner.yaml to rotate secrets.
 resources: [nodes.yaml, services.yaml, network.yaml]
 
 # What most clusters change. Put the image into a registry that your machines reach, and name it here and in first-node.yaml.
 images:
   - name: conclave
     newName: conclave
+    newTag: 0.5.0
+  - name: conclave-runner
+    newName: conclave-runner
     newTag: 0.5.0
 replicas:
   - name: conclave

@@ -25,7 +25,7 @@ from support.waiting import wait_for
 COMPOSE = yaml.safe_load((REPOSITORY / "Deploy/compose/compose.yaml").read_text())["services"]
 KUSTOMIZATION = yaml.safe_load((REPOSITORY / "Deploy/kubernetes/kustomization.yaml").read_text())
 KUBERNETES = [
-    resource for name in ("first-node.yaml", *KUSTOMIZATION["resources"])
+    resource for name in ("first-node.yaml", "runner.yaml", *KUSTOMIZATION["resources"])
     for resource in yaml.safe_load_all((REPOSITORY / "Deploy/kubernetes" / name).read_text())
 ]
 PAGE = (REPOSITORY / "docs/containers.md").read_text()
@@ -45,6 +45,9 @@ class Network:
         if (host, port) not in self._ports:
             self._ports[host, port] = free_ports(1)[0]
         return f"{host if self._keeps_names and not is_own else '127.0.0.1'}:{self._ports[host, port]}"
+
+    def lead(self, service: str, host: str, port: int) -> None:
+        self._ports[service, port] = self._ports[host, port]
 
 
 class Container:
@@ -75,8 +78,12 @@ class Container:
 
     def start(self) -> None:
         self.run("check")
+        self.spawn("serve")
+
+    def spawn(self, *arguments: str) -> None:
         self.process = subprocess.Popen(
-            [*self.network.through, executable(), "serve"], env=self.environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            [*self.network.through, executable(), *map(self._here, arguments)], env=self.environment, stdin=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL)
 
     def answers(self, path: str) -> bool:
         assert self.process is not None and self.process.poll() is None, "it ended"
@@ -114,6 +121,13 @@ def use(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
     wait_for(lambda: json.loads(containers[0].run("cluster", "members", "--format", "json"))["tolerated_losses"] == losses, 60, "all to vote")
 
 
+def use_runner(runner: Container, node: Container, key: dict, tmp_path: Path) -> None:
+    """It runs a function. `key` is the root's, which these runners have too."""
+    node.client(key, tmp_path / "ca.pem").create_secret(Name="token", SecretString=new_value())
+    runner.run("function", "create", "generate", "--kind", "generated", "--secret", "token")
+    runner.run("rotation", "check", "token", "--function", "generate")
+
+
 def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     network = Network()
 
@@ -140,13 +154,20 @@ def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
         assert node.run(*COMPOSE[host]["healthcheck"]["test"][2:])
     use(containers, key, tmp_path)
 
+    service = COMPOSE["runner"]
+    mounts = {volume.split(":")[1]: tmp_path / volume.split(":")[0] for volume in service["volumes"]}
+    variables = {name: re.sub(r"\$\{RUNNER_(\w+):-\}", lambda found: key[found[1].lower()], text) for name, text in service["environment"].items()}
+    containers.append(Container(network, "runner", mounts, variables))
+    containers[-1].spawn(*service["command"])
+    use_runner(containers[-1], first, key, tmp_path)
+
 
 @pytest.mark.skipif(not can_change_hosts(), reason="pods cannot have names here")
 def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     """Its pods join by the tokens of their service account. One that has lost its data comes back by itself, and more join when the set grows."""
     pods = [f"conclave-{number}" for number in range(5)]
     hosts = tmp_path / "hosts"
-    hosts.write_text("".join(f"127.0.0.1 {pod}.conclave-nodes\n" for pod in pods))
+    hosts.write_text("".join(f"127.0.0.1 {pod}.conclave-nodes\n" for pod in pods) + "127.0.0.1 conclave\n")
     network = Network(hosts)
     resources = {resource["kind"]: resource for resource in KUBERNETES}
     kubernetes = IdentityProvider(tmp_path, "kubernetes.default.svc.cluster.local")
@@ -211,6 +232,14 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     key = json.loads(nodes[0].run("account", "root-key", account["account"], "--format", "json"))
     use(nodes, key, tmp_path)
 
+    network.lead("conclave", nodes[0].host, API)
+    put("key", "credentials", "[default]\naws_access_key_id = {access_key_id}\naws_secret_access_key = {secret_access_key}\n".format(**key).encode())
+    (tmp_path / "work").mkdir()
+    (runner,) = resources["Deployment"]["spec"]["template"]["spec"]["containers"]
+    containers.append(add(runner, "runner"))
+    containers[-1].spawn(*runner["args"])
+    use_runner(containers[-1], nodes[0], key, tmp_path)
+
     lost = containers.pop(1).process
     assert lost is not None
     lost.kill()
@@ -234,8 +263,8 @@ def test_kubernetes_takes_the_manifests(resource: dict) -> None:
 
 
 def test_all_name_the_image_of_this_release() -> None:
-    image = "conclave:" + subprocess.run([executable(), "--version"], capture_output=True, text=True, check=True).stdout.strip()
+    version = subprocess.run([executable(), "--version"], capture_output=True, text=True, check=True).stdout.strip()
     manifests = [path.read_text() for folder in ("compose", "kubernetes") for path in (REPOSITORY / "Deploy" / folder).glob("*.yaml")]
-    named = {name for text in manifests for name in re.findall(r"\bconclave:\d[\w.]*", text)}
-    (changed,) = KUSTOMIZATION["images"]
-    assert {*named, f"{changed['newName']}:{changed['newTag']}"} == {image}
+    named = {name for text in manifests for name in re.findall(r"(?<!/)\bconclave(?:-runner)?:\d[\w.]*", text)}
+    changed = {f"{image['newName']}:{image['newTag']}" for image in KUSTOMIZATION["images"]}
+    assert named == changed == {f"conclave:{version}", f"conclave-runner:{version}"}

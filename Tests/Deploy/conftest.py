@@ -23,7 +23,7 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def package(files: Path) -> Path:
-    (found,) = files.glob("*.deb")
+    (found,) = files.glob("conclave_*.deb")
     return found
 
 

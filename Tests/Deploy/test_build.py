@@ -33,9 +33,9 @@ def test_the_program_does_not_tell_where_it_was_made(files: Path) -> None:
         assert program is not None and re.findall(rb"[^.]/\.build/[^\0]*", program.read()) == []
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can enter the image's file system")
-def test_the_image_is_whole_and_runs_as_its_own_user(files: Path, tmp_path: Path) -> None:
-    (image,) = files.glob("*-image-*.tar")
+def unpack_image(files: Path, name: str, tmp_path: Path, root: Path) -> dict:
+    """Checks its digests, puts its files into `root`, and returns how it is run."""
+    (image,) = files.glob(f"{name}-[0-9]*-image-*.tar")
     with tarfile.open(image) as archive:
         archive.extractall(tmp_path / "layout")
 
@@ -45,16 +45,22 @@ def test_the_image_is_whole_and_runs_as_its_own_user(files: Path, tmp_path: Path
         return content
 
     (named,) = json.loads((tmp_path / "layout" / "index.json").read_text())["manifests"]
-    assert named["annotations"]["io.containerd.image.name"] == f"docker.io/library/conclave:{run(executable(), '--version').stdout.strip()}"
+    assert named["annotations"]["io.containerd.image.name"] == f"docker.io/library/{name}:{run(executable(), '--version').stdout.strip()}"
     manifest = json.loads(blob(named))
     config = json.loads(blob(manifest["config"]))
     layer = gzip.decompress(blob(manifest["layers"][0]))
     assert config["rootfs"]["diff_ids"] == [f"sha256:{hashlib.sha256(layer).hexdigest()}"]
-    root = tmp_path / "root"
-    root.mkdir()
+    root.mkdir(exist_ok=True)
     (tmp_path / "layer.tar").write_bytes(layer)
     run("tar", "--extract", "--numeric-owner", "--same-owner", "--file", tmp_path / "layer.tar", "--directory", root)
-    program = ["/usr/sbin/chroot", f"--userspec={config['config']['User']}", root, *config["config"]["Entrypoint"]]
-    environment = dict(line.split("=", 1) for line in config["config"]["Env"])
+    return config["config"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can enter the image's file system")
+def test_the_image_is_whole_and_runs_as_its_own_user(files: Path, tmp_path: Path) -> None:
+    root = tmp_path / "root"
+    config = unpack_image(files, "conclave", tmp_path, root)
+    program = ["/usr/sbin/chroot", f"--userspec={config['User']}", root, *config["Entrypoint"]]
+    environment = dict(line.split("=", 1) for line in config["Env"])
     run(*program, "operator", "init", "--region", "us-east-1", env=environment)
     run(*program, "check", env=environment)
