@@ -191,7 +191,8 @@ class MariaDB(Database):
         return ["--no-defaults", f"--datadir={self.data}", "--innodb-buffer-pool-size=16M", "--innodb-flush-method=nosync", "--skip-name-resolve"]
 
     def installer(self) -> list:
-        return [program("mariadb-install-db"), *self.storage(), "--innodb-log-file-size=4M", "--auth-root-authentication-method=normal", "--skip-test-db"]
+        accounts = ["--auth-root-authentication-method=normal", "--skip-test-db"]
+        return [program("mariadb-install-db"), *self.storage(), "--innodb-log-file-size=4M", *accounts]
 
     def server(self, tls: bool) -> list:
         return [program("mariadbd"), *self.storage(), "--innodb-log-file-size=4M", *([] if tls else ["--skip-ssl"])]

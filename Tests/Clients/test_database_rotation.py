@@ -1,0 +1,224 @@
+"""Real passwords rotated by a node and a runner: with the ready-made functions, and with AWS's templates where a copy is at hand."""
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+import textwrap
+import threading
+from collections import deque
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
+
+from support.databases import SERVERS, Database, Login, serving
+from support.node import REPOSITORY, Node, executable, new_name, new_value
+from support.relay import relay
+from support.runner import running
+from support.waiting import wait_for
+
+SINGLE, ALTERNATING = "single-user", "alternating-users"
+BOTH = pytest.mark.parametrize("users", [SINGLE, ALTERNATING])
+TEMPLATES = os.environ.get("CONCLAVE_ROTATION_TEMPLATES", "")
+NEEDS_TEMPLATES = pytest.mark.skipif(
+    not TEMPLATES, reason="CONCLAVE_ROTATION_TEMPLATES names no copy of aws-samples/aws-secrets-manager-rotation-lambdas")
+FUNCTIONS = pytest.mark.parametrize("is_template", [pytest.param(False, id="ready-made"), pytest.param(True, id="template", marks=NEEDS_TEMPLATES)])
+SECONDS = 90
+
+
+@pytest.fixture(scope="module", params=SERVERS)
+def database(request: pytest.FixtureRequest) -> Iterator[Database]:
+    with serving(request.param) as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def conclave(database: Database, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+    """A node, with a runner that trusts the database."""
+    node = Node(tmp_path_factory.mktemp("rotation"))
+    try:
+        node.init()
+        with running(node.start(), node.directory, "--trust-file", database.authority.file):
+            yield node
+    finally:
+        node.end()
+
+
+class Secret:
+    """Of a new user, with a function of its own."""
+
+    def __init__(self, node: Node, database: Database, users: str, is_template: bool = False, port: int | None = None) -> None:
+        self.node, self.client, self.name = node, node.client(), new_name("db")
+        port = port or database.port
+        keeper = self.client.create_secret(Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port)))
+        self.first = database.new_user().but(port=port, masterarn=keeper["ARN"] if users == ALTERNATING else None, team={"pager": [1, None]})
+        self.client.create_secret(Name=self.name, SecretString=json.dumps(self.first))
+        code = self._template(database, users) if is_template else ["--kind", f"{database.kind}-{users}"]
+        reading = ["--read-secret", keeper["Name"]] if users == ALTERNATING else []
+        self.function = self.command("function", "create", self.name, *code, "--secret", self.name, *reading).strip()
+
+    def _template(self, database: Database, users: str) -> list[str]:
+        engine = {"postgres": "PostgreSQL", "mariadb": "MariaDB", "mysql": "MySQL"}[database.engine]
+        source = Path(TEMPLATES) / f"SecretsManagerRDS{engine}Rotation{'Single' if users == SINGLE else 'Multi'}User" / "lambda_function.py"
+        if database.kind == "mysql":
+            database.sql("GRANT UPDATE ON mysql.* TO keeper WITH GRANT OPTION")
+        archive = self.node.directory / f"{self.name}.zip"
+        subprocess.run([sys.executable, "-m", "zipfile", "-c", archive, source], check=True)
+        return ["--zip", str(archive)]
+
+    def command(self, *words: str, check: bool = True) -> str:
+        done = subprocess.run([executable(), *words], env=self.node.client_environment(), capture_output=True, text=True, timeout=SECONDS)
+        assert not check or done.returncode == 0, done.stderr
+        return done.stdout if check else done.stdout + done.stderr
+
+    def read(self, stage: str = "AWSCURRENT") -> Login:
+        return Login(json.loads(self.client.get_secret_value(SecretId=self.name, VersionStage=stage)["SecretString"]))
+
+    def show(self) -> str:
+        return self.command("rotation", "show", self.name, check=False)
+
+    def check(self) -> str:
+        return self.command("rotation", "check", self.name, "--function", self.name, check=False)
+
+    def begin(self) -> None:
+        self._rotated = self._last_rotated()
+        self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=self.function, RotationRules={"AutomaticallyAfterDays": 30})
+
+    def _last_rotated(self) -> object:
+        return self.client.describe_secret(SecretId=self.name).get("LastRotatedDate")
+
+    def finish(self) -> Login:
+        try:
+            wait_for(lambda: self._last_rotated() != self._rotated, SECONDS, "the rotation", every=0.05)
+        except AssertionError as error:
+            raise AssertionError(self.show()) from error
+        return self.read()
+
+    def rotate(self) -> Login:
+        self.begin()
+        return self.finish()
+
+    def wait_for_failure(self, step: str, words: str) -> None:
+        wait_for(lambda: re.search(f"{step}.*{words}", self.show()), SECONDS, f"{step} to say '{words}'", every=0.2)
+
+    def retry(self) -> Login:
+        # The cluster may have come first.
+        self.command("rotation", "retry", self.name, check=False)
+        return self.finish()
+
+
+@BOTH
+@FUNCTIONS
+def test_the_new_password_works_and_old_ones_end(conclave: Node, database: Database, users: str, is_template: bool) -> None:
+    secret = Secret(conclave, database, users, is_template)
+    logins, valid = [secret.first], 1 if users == SINGLE else 2
+    for turn in range(3):
+        logins.append(secret.rotate())
+        assert [login for login in logins if database.accepts(login)] == logins[-valid:]
+        user = secret.first["username"] + ("_clone" if users == ALTERNATING and turn != 1 else "")
+        assert logins[-1].but(password=None) == secret.first.but(password=None, username=user)
+        assert is_template or not database.has_logged(logins[-1])
+    kept = secret.show().encode() + b"".join(path.read_bytes() for path in conclave.directory.rglob("*") if path.is_file())
+    found = [login for login in logins if login["password"].encode() in kept]
+    assert not found
+
+
+@FUNCTIONS
+def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, database: Database, is_template: bool) -> None:
+    """Each pool keeps replacing its oldest connection, with what its cache says, and never tries twice."""
+    secret = Secret(conclave, database, ALTERNATING, is_template)
+    latest: list = [None, None]
+    done = threading.Event()
+
+    def work(number: int) -> None:
+        cache = SecretCache(SecretCacheConfig(secret_refresh_interval=2), conclave.client())
+        pool: deque = deque()
+        while not done.wait(0.02):
+            login = Login(json.loads(cache.get_secret_string(secret.name)))
+            pool.append(database.connect(login))
+            latest[number] = login
+            for connection in pool:
+                connection.cursor().execute("SELECT item FROM orders")
+            if len(pool) > 3:
+                pool.popleft().close()
+        for connection in pool:
+            connection.close()
+
+    with ThreadPoolExecutor() as threads:
+        pools = [threads.submit(work, number) for number in range(len(latest))]
+
+        def wait_until_all_use(login: Login) -> None:
+            wait_for(lambda: all(one == login for one in latest) or any(pool.done() for pool in pools), SECONDS, "the caches to be renewed")
+
+        try:
+            wait_until_all_use(secret.first)
+            for _ in range(3):
+                wait_until_all_use(secret.rotate())
+        finally:
+            done.set()
+        for pool in pools:
+            pool.result()
+
+
+def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: Database) -> None:
+    secrets = [Secret(conclave, database, users) for users in (SINGLE, ALTERNATING)]
+    with database.down():
+        for secret in secrets:
+            assert "Network failed" in secret.check()
+            secret.begin()
+            secret.wait_for_failure("setSecret", "Network failed")
+            assert secret.read() == secret.first
+        pending = [secret.read("AWSPENDING") for secret in secrets]
+    assert [secret.retry() for secret in secrets] == pending
+    assert all(map(database.accepts, pending))
+
+
+@BOTH
+def test_a_wrong_password_changes_nothing_until_it_is_put_right(conclave: Node, database: Database, users: str) -> None:
+    secret = Secret(conclave, database, users)
+    # Twice, so that AWSPREVIOUS is of no help.
+    for _ in range(2):
+        secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(secret.first.but(password=new_value())))
+    assert "Login failed" in secret.check()
+    secret.begin()
+    secret.wait_for_failure("setSecret", "Login failed")
+    assert database.accepts(secret.first) and not database.accepts(secret.read("AWSPENDING"))
+    secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(secret.first))
+    rotated = secret.retry()
+    assert rotated != secret.first and database.accepts(rotated)
+
+
+@BOTH
+def test_the_network_is_cut_between_set_and_test(conclave: Node, database: Database, users: str) -> None:
+    healed = threading.Event()
+    # The first connection after the database has got the new password is testSecret's.
+    with relay(database.port, lambda: not healed.is_set() and database.accepts(secret.read("AWSPENDING"))) as port:
+        secret = Secret(conclave, database, users, port=port)
+        secret.begin()
+        secret.wait_for_failure("testSecret", "Connection failed")
+        pending = secret.read("AWSPENDING")
+        assert secret.read() == secret.first
+        assert database.accepts(pending) and database.accepts(secret.first) == (users == ALTERNATING)
+        healed.set()
+        assert secret.retry() == pending and database.accepts(pending)
+
+
+def test_the_manual_leads_to_a_rotation(conclave: Node, database: Database, tmp_path: Path) -> None:
+    """One of its two ways for each engine."""
+    page = (REPOSITORY / "docs/databases.md").read_text()
+    single, alternating = [textwrap.dedent(block) for block in re.findall(r"^    aws .*\n(?:    .*\n)+", page, flags=re.M)]
+    script = single if database.kind == "postgresql" else alternating.replace("postgresql-", "mysql-")
+    (tmp_path / "app.json").write_text(json.dumps(database.new_user().but(masterarn="shop/keeper")))
+    (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
+    path = os.pathsep.join([str(Path(executable()).parent), str(Path(sys.executable).parent), os.environ["PATH"]])
+    done = subprocess.run(["sh", "-ec", script], cwd=tmp_path, env={**conclave.client_environment(), "PATH": path}, capture_output=True, text=True)
+    assert done.returncode == 0 and "TLS, verified" in done.stdout, done.stderr
+    client = conclave.client()
+    wait_for(lambda: "LastRotatedDate" in client.describe_secret(SecretId="shop/app"), SECONDS, "the rotation", every=0.05)
+    rotated = Login(json.loads(client.get_secret_value(SecretId="shop/app")["SecretString"]))
+    assert database.accepts(rotated)
