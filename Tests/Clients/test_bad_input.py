@@ -6,7 +6,6 @@ import os
 import random
 import re
 import select
-import threading
 import time
 
 import pytest
@@ -203,12 +202,10 @@ def test_a_thousand_pipelined_requests_get_one_answer_each_in_order(node, sm, se
     order = [names[number * 7 % 10] for number in range(1000)]
     requests = b"".join(node.sign("DescribeSecret", {"SecretId": name}).render() for name in order)
     with node.connect(timeout=60) as connection:
-        sender = threading.Thread(target=connection.send, args=(requests,))
-        sender.start()
+        connection.send_while_receiving(requests)
         for name in order:
             answer = connection.read_answer()
             assert (answer.status, answer.json["Name"]) == (200, name)
-        sender.join()
         assert not connection.buffer
         assert connection.exchange(node.sign("GetRandomPassword", {}).render()).status == 200
 

@@ -1,7 +1,9 @@
 """HTTP over TLS, byte by byte: what no HTTP library would let a test send."""
 from __future__ import annotations
 
+import contextlib
 import json
+import selectors
 import socket
 import ssl
 import struct
@@ -78,6 +80,23 @@ class Connection:
 
     def send(self, data: bytes) -> None:
         self.socket.sendall(data)
+
+    def send_while_receiving(self, data: bytes) -> None:
+        """For more than the peer takes before its answers are read. In one thread: a TLS session must not be used by two at once."""
+        timeout = self.socket.gettimeout()
+        rest = memoryview(data)
+        self.socket.setblocking(False)
+        try:
+            with selectors.DefaultSelector() as selector:
+                selector.register(self.socket, selectors.EVENT_READ | selectors.EVENT_WRITE)
+                while rest:
+                    assert selector.select(timeout), "the peer neither reads nor writes"
+                    with contextlib.suppress(ssl.SSLWantReadError):
+                        self._more()
+                    with contextlib.suppress(ssl.SSLWantWriteError):
+                        rest = rest[self.socket.send(rest[:16384]):]
+        finally:
+            self.socket.settimeout(timeout)
 
     def _receive(self) -> bytes:
         try:
