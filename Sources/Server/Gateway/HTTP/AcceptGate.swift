@@ -34,7 +34,8 @@ final class AcceptGate: ChannelDuplexHandler {
 
     private func oneClosed() {
         openCount -= 1
-        guard isReadSuppressed else { return }
+        // One read takes several connections, so the count can be above the limit still.
+        guard isReadSuppressed, openCount < openMax else { return }
         isReadSuppressed = false
         context?.read()
     }

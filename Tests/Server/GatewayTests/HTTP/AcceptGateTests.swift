@@ -25,4 +25,21 @@ import Testing
         loop.run()
         #expect(transport.readCount == readCount + 1, "the read that was held back")
     }
+
+    @Test func `nobody is accepted until fewer are open than may be`() throws {
+        let loop = EmbeddedEventLoop()
+        let transport = FakeTransport()
+        let server = EmbeddedChannel(handlers: [transport, AcceptGate(connectionsMax: 1)], loop: loop)
+        // The last read brought three too many.
+        let accepted = (0..<1 + AcceptGate.refusedMax + 3).map { _ in EmbeddedChannel(loop: loop) }
+        for channel in accepted { try server.writeInbound(channel) }
+        server.read()
+
+        let counts = accepted.map { channel in
+            channel.close(promise: nil)
+            loop.run()
+            return transport.readCount
+        }
+        #expect(counts == [0, 0, 0, 1, 1, 1, 1, 1])
+    }
 }
