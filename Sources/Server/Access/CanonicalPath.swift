@@ -1,5 +1,14 @@
 /// The `CanonicalURI` of SigV4, as every service but S3 has it.
 enum CanonicalPath {
+    /// Whether the canonical form keeps every segment.
+    static func isPlain(_ range: Range<Int>, of source: RawSpan) -> Bool {
+        for segment in source.pieces(of: range, at: ASCII.slash, countMax: .max).dropFirst() {
+            if segment.isEmpty && segment.upperBound < range.upperBound { return false }
+            if source.isEqual(segment, to: ".") || source.isEqual(segment, to: "..") { return false }
+        }
+        return true
+    }
+
     /// Appends the canonical form of the path at `range`.
     ///
     /// Empty and `.` segments go, `..` takes one segment back (never above the root), a last slash stays, also one that `.` or `..`

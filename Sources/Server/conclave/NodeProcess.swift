@@ -135,7 +135,9 @@ struct NodeProcess {
         _ counters: RequestCounters, _ shares: OpenFileShares, _ process: ProcessEvents
     ) async throws {
         let housekeeping = await NodeHousekeeping(member, store: store, snapshots: snapshots, logger: logger) { [access] in access.everySecond() }
-        let services = Services(secrets: housekeeping.secrets, requestsPerSecondMax: settings.requestsPerSecondMax, clock: { WallClock.now })
+        let services = Services(
+            secrets: housekeeping.secrets, requestsPerSecondMax: settings.requestsPerSecondMax, takesShortSchedules: settings.takesShortSchedules,
+            clock: { WallClock.now })
         access.open(services)
         regions.open(housekeeping.home)
         let tls = TLSContextBox(try TLSContext.api(credential: try credential(record, store)))

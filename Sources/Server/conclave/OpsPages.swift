@@ -35,6 +35,7 @@ struct OpsPages: Sendable {
         addDisk(to: &page)
         addSnapshots(to: &page)
         addRegions(to: &page)
+        addRotations(to: &page)
         if let view = member.lastView { add(view, to: &page) }
         return page
     }
@@ -79,6 +80,12 @@ struct OpsPages: Sendable {
         func age(_ work: BackupWork) -> Int64 { max(0, WallClock.seconds - (backups[work].doneAt ?? start).millisecondsSince1970 / 1_000) }
         page.add("conclave_snapshot_age_seconds", .gauge, "Age of the last scheduled snapshot that was saved and read back.", age(.save))
         page.add("conclave_snapshot_proof_age_seconds", .gauge, "Time since a scheduled snapshot was last restored for a proof.", age(.proof))
+    }
+
+    private func addRotations(to page: inout MetricsPage) {
+        guard let troubles = try? store.rotationTroubles(at: WallClock.now) else { return }
+        page.add("conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, and is tried again.", troubles.failing)
+        page.add("conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.", troubles.overdue)
     }
 
     private func addRegions(to page: inout MetricsPage) {

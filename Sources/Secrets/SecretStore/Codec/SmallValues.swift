@@ -33,6 +33,12 @@ extension ByteReader {
         return Timestamp(millisecondsSince1970: milliseconds)
     }
 
+    /// A case that is one byte.
+    mutating func choice<Choice: RawRepresentable<UInt8>>() throws(DecodingFailure) -> Choice {
+        guard let choice = Choice(rawValue: try number()) else { throw .unknownValue }
+        return choice
+    }
+
     mutating func day() throws(DecodingFailure) -> UTCDay { UTCDay(daysSince1970: try number(Int32.self)) }
 
     mutating func account() throws(DecodingFailure) -> AccountID {

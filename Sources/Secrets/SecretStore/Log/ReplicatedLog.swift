@@ -94,10 +94,11 @@ extension Mutation {
             case .updateSecret(let command): command.secret.name
             case .updateSecretVersionStage(let command): command.secret.name
             case .deleteSecret(let secret, _), .restoreSecret(let secret), .tagResource(let secret, _), .untagResource(let secret, _),
-                .putResourcePolicy(let secret, _), .deleteResourcePolicy(let secret), .purgeDeletedSecret(let secret):
+                .putResourcePolicy(let secret, _), .deleteResourcePolicy(let secret), .purgeDeletedSecret(let secret), .rotation(let secret, _):
                 secret.name
             case .region(let command): command.secret
-            case .recordAccess, .createAccount, .putAccessKey, .changeIdentities, .cluster, .migrate, .backups, .pods: nil
+            case .function(.complete(_, _, let secret, _)): secret
+            case .recordAccess, .createAccount, .putAccessKey, .changeIdentities, .cluster, .migrate, .backups, .pods, .function: nil
             }
         return name.map { SecretKey(account: account, name: $0) }
     }
@@ -135,6 +136,9 @@ extension Command {
     var changesKeys: Bool {
         switch self {
         case .putAccessKey, .changeIdentities: true
+        // Neither is the policy of a function read behind a commit. And what ends an invocation in silence does not name its secret.
+        case .function(.put), .function(.expire): true
+        case .function, .rotation: false
         case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .tagResource, .untagResource,
             .putResourcePolicy, .deleteResourcePolicy, .recordAccess, .purgeDeletedSecret, .createAccount, .cluster, .region, .migrate, .backups, .pods:
             false
@@ -155,6 +159,8 @@ extension Command {
             .region(.promote), .region(.takeOver):
             true
         case .updateSecret(let change): change.type != nil
+        case .function(.put), .rotation(_, .rotate): true
+        case .function, .rotation: false
         // Then another region has the primary from now on.
         case .region(.settle(_, let settlements)): settlements.contains { $0.result == .takenOver }
         case .createSecret, .putSecretValue, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .recordAccess, .purgeDeletedSecret,

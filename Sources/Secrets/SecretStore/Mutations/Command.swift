@@ -36,6 +36,8 @@ package enum Command: Equatable, Sendable {
     case pods(PodsCommand)
     /// What concerns other regions, and the replicas that secrets have there.
     case region(RegionCommand)
+    indirect case rotation(SecretReference, RotationCommand)
+    indirect case function(FunctionCommand)
     /// Moves the next rows to the layout of the state's level; see ``Migration``.
     case migrate
 }
@@ -50,7 +52,7 @@ extension Command {
             .first
         case .migrate: .second
         case .changeIdentities: .fourth
-        case .backups, .pods, .region: .fifth
+        case .backups, .pods, .region, .rotation, .function: .fifth
         }
     }
 }

@@ -85,6 +85,8 @@ private enum CommandTag: UInt8 {
     case backups = 18
     case pods = 19
     case region = 20
+    case rotation = 21
+    case function = 22
 }
 
 extension ByteWriter {
@@ -165,6 +167,13 @@ extension ByteWriter {
                 $0.write(field: $1.key)
                 $0.write(optional: $1.content) { $0.write(field: $1) }
             }
+        case .rotation(let secret, let command):
+            write(CommandTag.rotation)
+            write(secret)
+            write(command)
+        case .function(let command):
+            write(CommandTag.function)
+            write(command)
         case .region(let command):
             write(CommandTag.region)
             write(command)
@@ -203,7 +212,7 @@ extension ByteWriter {
         }
     }
 
-    private mutating func write(_ version: NewVersion) {
+    mutating func write(_ version: NewVersion) {
         write(version.id)
         write(version.kind.rawValue)
         write(version.fingerprint)
@@ -276,6 +285,8 @@ extension ByteReader {
         case .migrate: return .migrate
         case .backups: return .backups(try backupCommand())
         case .region: return .region(try regionCommand())
+        case .rotation: return .rotation(try reference(), try rotationCommand())
+        case .function: return .function(try functionCommand())
         case .changeIdentities:
             let basis = try accessBasis()
             let rows = try list(max: Limits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in
@@ -309,7 +320,7 @@ extension ByteReader {
         try flag() ? .afterWindow(days: try number()) : .immediately
     }
 
-    private mutating func newVersion() throws(DecodingFailure) -> NewVersion {
+    mutating func newVersion() throws(DecodingFailure) -> NewVersion {
         let id = try versionID()
         guard let kind = ValueKind(rawValue: try number()) else { throw .unknownValue }
         let fingerprint = try digest()

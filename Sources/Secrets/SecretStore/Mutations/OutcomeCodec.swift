@@ -109,6 +109,7 @@ private enum FailureTag: UInt8 {
     case accessChanged = 23
     /// From the fifth on.
     case region = 30
+    case rotation = 31
 }
 
 extension StoreFailure {
@@ -138,6 +139,7 @@ extension StoreFailure {
         case .expired: .expired
         case .cluster: .cluster
         case .region: .region
+        case .rotation: .rotation
         }
     }
 
@@ -155,6 +157,7 @@ extension StoreFailure {
             writer.write(holder)
         case .cluster(let failure): writer.write(failure)
         case .region(let failure): writer.write(failure)
+        case .rotation(let failure): writer.write(failure.rawValue)
         case .secretNotFound, .secretMarkedForDeletion, .secretAlreadyScheduledForDeletion, .nameScheduledForDeletion, .labelNotOnVersion,
             .currentLabelNotRemovable, .labelMoveWithoutVersion, .tooManyVersions, .tooManyLabels, .tooManyTags, .accountNotFound,
             .accountAlreadyExists, .accessKeyInOtherAccount, .accessChanged, .expired:
@@ -207,6 +210,7 @@ extension ByteReader {
         case .expired: return .expired
         case .cluster: return .cluster(try clusterFailure())
         case .region: return .region(try regionFailure())
+        case .rotation: return .rotation(try choice())
         }
     }
 }

@@ -69,4 +69,8 @@ package enum StoreFailure: Error, Hashable, Sendable {
     // MARK: Regions
 
     case region(RegionFailure)
+
+    // MARK: Rotation
+
+    case rotation(RotationFailure)
 }

@@ -57,6 +57,7 @@ extension SecretStore {
                 guard walk.mayExamine() else { return .stop }
                 guard var record = try record(row: entry.secret, in: txn) else { throw StoreError.corrupted(table: tables.listing.name) }
                 record.replication = try replication(of: record.number, in: txn)
+                record.rotation = try rotation(of: record.number, in: txn).map(ShownRotation.init)
                 return walk.visit(key, try isIncluded(record) ? record : nil)
             }
             return ListPage(records: walk.records, next: walk.next(behind: prefix.count))

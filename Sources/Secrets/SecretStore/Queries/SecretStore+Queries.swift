@@ -15,6 +15,7 @@ extension SecretStore {
             guard var record = try record(at: address, in: txn) else { return nil }
             if withDeprecated { try loadVersions(into: &record, in: txn) }
             record.replication = try shownReplication(of: record.number, in: txn)
+            record.rotation = try rotation(of: record.number, in: txn).map(ShownRotation.init)
             return record
         }
     }

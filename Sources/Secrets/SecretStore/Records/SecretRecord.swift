@@ -36,6 +36,8 @@ package struct SecretRecord: Equatable, Sendable {
     var others = OtherVersions.apart(VersionIndex())
     /// Where else the secret is, which has a row of its own: nil if it never was anywhere else, and where nobody has asked.
     package var replication: SecretReplication?
+    /// The same for its rotation.
+    package var rotation: ShownRotation?
 
     /// A scheduled deletion.
     package struct Deletion: Equatable, Sendable {

@@ -82,6 +82,8 @@ extension Transition {
         case .pods(let command): try execute(command, in: &txn)
         case .changeIdentities(let change): try changeIdentities(change, in: &txn)
         case .region(let command): try execute(command, in: &txn)
+        case .rotation(let secret, let command): try execute(command, on: secret, in: &txn)
+        case .function(let command): try execute(command, in: &txn)
         case .migrate: try migrate(in: &txn)
         case .backups(let command): try changeBackups(command, in: &txn)
         }

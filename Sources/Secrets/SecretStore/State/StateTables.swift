@@ -38,6 +38,16 @@ struct StateTables: Sendable {
     let replication: StateTable
     /// Region, secret number -> ``DeliveryRow``.
     let deliveries: StateTable
+    /// Secret number -> sealed ``SecretRotation``.
+    let rotations: StateTable
+    /// Account and name -> sealed ``StoredFunction``.
+    let functions: StateTable
+    /// ``CodeID`` and number -> a sealed part of a function's zip file.
+    let code: StateTable
+    /// ``InvocationKey`` -> sealed ``Invocation``.
+    let invocations: StateTable
+    /// Time -> what the leader looks after then. See ``Alarm``.
+    let alarms: StateTable
     /// Proposal id -> outcome, of the last ``Limits/proposalsRemembered`` positions.
     let proposals: StateTable
     /// Log index -> proposal id: the order in which proposals are forgotten.
@@ -62,6 +72,11 @@ struct StateTables: Sendable {
         regions = try open("regions")
         replication = try open("replication")
         deliveries = try open("deliveries")
+        rotations = try open("rotations")
+        functions = try open("functions")
+        code = try open("code")
+        invocations = try open("invocations")
+        alarms = try open("alarms")
         proposals = try open("proposals")
         proposalOrder = try open("proposalOrder")
         meta = try open(Self.metaName)
@@ -71,11 +86,13 @@ struct StateTables: Sendable {
     var all: [StateTable] {
         [
             secrets, values, policies, listing, deletions, accounts, accessKeys, nodes, joinTokens, cluster, proposals, proposalOrder, versions, identities,
-            regions, replication, deliveries, meta,
+            regions, replication, deliveries, rotations, functions, code, invocations, alarms, meta,
         ]
     }
 
     /// The names of ``all``: those of the first release, and behind them what came since.
-    static let names = SnapshotFormat.tablesOfFirst + ["versions", "identities", "regions", "replication", "deliveries"]
+    static let names =
+        SnapshotFormat.tablesOfFirst + ["versions", "identities", "regions", "replication", "deliveries"]
+        + ["rotations", "functions", "code", "invocations", "alarms"]
     static let metaName = "meta"
 }

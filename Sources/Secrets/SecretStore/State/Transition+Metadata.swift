@@ -4,6 +4,7 @@ import LMDB
 /// UpdateSecretVersionStage, TagResource, UntagResource, PutResourcePolicy, DeleteResourcePolicy, and reads that are remembered.
 extension Transition {
     mutating func updateSecretVersionStage(_ command: UpdateSecretVersionStage, in txn: inout WriteTransaction) throws -> Outcome {
+        if try removesEmptyVersion(command, in: txn) { return try execute(.abandon, on: command.secret, in: &txn) }
         let level = mutation.level
         return try change(command.secret, with: command.moveTo, in: &txn) { record throws(StoreFailure) in
             try record.move(command.stage, to: command.moveTo, from: command.removeFrom, level)

@@ -49,7 +49,7 @@ extension Transition {
 
     func arn(_ record: SecretRecord) -> SecretARN { store.scope.arn(account: record.account, record.reference) }
 
-    /// Stores a record and moves its rows in the indexes. If the secret has changed, and was not only read, its replicas are to hear of it.
+    /// Stores a record and moves its rows in the indexes. If the secret has changed, and was not only read, its rotation and replicas hear of it.
     ///
     /// - Parameter old: Where the secret stood when it was loaded; nil for a new one.
     mutating func save(_ record: inout SecretRecord, replacing old: SecretPlace?, in txn: inout WriteTransaction) throws {
@@ -58,7 +58,9 @@ extension Transition {
         let new = SecretPlace(record)
         try list(record, at: new, replacing: old, in: &txn)
         try moveDeletion(of: record, from: old?.deletionDate, to: new.deletionDate, in: &txn)
-        if let old, old.changedAt != new.changedAt { try tellReplicas(of: record, in: &txn) }
+        guard let old, old.changedAt != new.changedAt else { return }
+        try followInRotation(record, in: &txn)
+        try tellReplicas(of: record, in: &txn)
     }
 
     /// Moves the rows of the listing whose place or content changed: after most changes, the one that sorts by the time of the last.
@@ -74,7 +76,7 @@ extension Transition {
         }
     }
 
-    /// Removes a secret: record, index rows, policy, what is known of replicas, and all of every version.
+    /// Removes a secret: record, index rows, policy, rotation, what is known of replicas, and all of every version.
     mutating func remove(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
         let place = SecretPlace(record)
         try delete(tables.secrets, key: StateKeys.secret(record.key).span.bytes, in: &txn)
@@ -82,6 +84,7 @@ extension Transition {
         try moveDeletion(of: record, from: place.deletionDate, to: nil, in: &txn)
         try delete(tables.policies, key: StateKeys.number(record.number).span.bytes, in: &txn)
         try delete(tables.replication, key: StateKeys.number(record.number).span.bytes, in: &txn)
+        try removeRotation(of: record, in: &txn)
         for version in record.versions { try remove(version, in: &txn) }
         switch record.others {
         case .inRecord(let versions):

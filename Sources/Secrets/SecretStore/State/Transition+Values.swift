@@ -81,7 +81,7 @@ extension Transition {
 
 extension Transition {
     /// Takes out of the record what goes so that one more version fits: the oldest without labels, of more than a day (reference, section 2.5).
-    private func makeRoom(in record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> [SecretVersion] {
+    func makeRoom(in record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> [SecretVersion] {
         var dropped: [SecretVersion] = []
         while record.versions.count + record.others.count >= Limits.versionsPerSecretMax {
             try store.loadOldest(removableAt: mutation.at, into: &record, in: txn)

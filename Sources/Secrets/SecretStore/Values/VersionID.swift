@@ -1,4 +1,5 @@
 import ByteCodec
+import OpenSSL
 
 /// The id of a version: the `ClientRequestToken` that made it, verbatim. Any text; nearly always a UUID, whose bits take no allocation.
 package struct VersionID: ByteExactText {
@@ -39,6 +40,14 @@ package struct VersionID: ByteExactText {
     }
 
     // MARK: UUIDs
+
+    package init(high: UInt64, low: UInt64) { content = .uuid(high, low) }
+
+    /// A UUID of version 4 (RFC 9562, section 5.4).
+    package static func random() -> VersionID {
+        let bits = SecureRandom.identifier()
+        return VersionID(high: bits.high & ~0xF000 | 0x4000, low: bits.low >> 2 | 1 << 63)
+    }
 
     /// - Returns: Nil if these bytes are no UUID, or one that is written in another way.
     init?(uuid text: UnsafeRawBufferPointer) {

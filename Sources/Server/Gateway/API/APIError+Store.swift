@@ -40,6 +40,7 @@ extension APIError {
             // Commands of the operator, which no API call makes; an account that is gone takes its access keys along.
             case .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .cluster: .internalFailure
             case .region(let failure): APIError(failure)
+            case .rotation(let failure): APIError(failure)
             // Only after many attempts: see ``APIResponder``.
             case .accessChanged: .accessChanged
             // As for `outcomeUnknown` below: whether it was executed before is not known.

@@ -28,6 +28,7 @@ struct APIError: Error, Equatable, Sendable {
         case identity(IdentityFailure.Code)
         /// Of AWS Security Token Service alone.
         case securityToken(SecurityTokenCode)
+        case lambda(LambdaCode)
         // Of AWS's front end.
         case serialization
         case serviceUnavailable
@@ -77,6 +78,7 @@ extension APIError.Code {
         case .parameterNotFound: form("ParameterNotFound")
         case .identity(let code): form(code.rawValue, status: code.status)
         case .securityToken(let code): form(code.rawValue)
+        case .lambda(let code): form(code.rawValue, status: code.status)
         case .serialization: form("SerializationException")
         // Not in the model: SDKs retry on the status.
         case .serviceUnavailable: form("ServiceUnavailableException", status: 503)

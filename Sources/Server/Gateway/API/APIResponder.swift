@@ -1,6 +1,7 @@
 package import Access
 package import Logging
 package import NIOCore
+internal import JSON
 internal import Secrets
 internal import SecretStore
 internal import Synchronization
@@ -54,6 +55,7 @@ package final class APIResponder: Responder {
                 if let plan = request.withBody({ services.readPlans.find($0, account: account) }) { return recall(plan, &call, &exchange) }
                 call.question = Question(request, account: account)
             }
+            if let rest = endpoint.rest { return perform(&call, &exchange) { _ throws(APIError) in try rest.input(of: request) } }
             return request.withBody { perform($0, &call, &exchange) }
         } catch {
             if case .unidentified(.signatureMismatch) = error { mismatches.report(request) }
@@ -85,8 +87,12 @@ package final class APIResponder: Responder {
 
     /// Reads what is asked for, and carries it out for a caller who may.
     private func perform(_ body: RawSpan, _ call: inout Call, _ exchange: inout Exchange) -> Answer {
+        perform(&call, &exchange) { format throws(APIError) in try format.read(body) }
+    }
+
+    private func perform(_ call: inout Call, _ exchange: inout Exchange, input: (WireFormat) throws(APIError) -> JSONValue) -> Answer {
         do throws(APIError) {
-            let task = try call.endpoint.operation.prepare(try call.endpoint.service.format.read(body), call)
+            let task = try call.endpoint.operation.prepare(try input(call.endpoint.service.format), call)
             call.resource = task.resource
             exchange.resource = task.resource
             switch try services.authorizer.perform(task, call) {
@@ -136,7 +142,8 @@ package final class APIResponder: Responder {
         var response: HTTPResponse
         var error: String?
         switch result {
-        case .success(let body): response = HTTPResponse(status: 200, contentType: exchange.format.contentType, body: body)
+        case .success(let body):
+            response = exchange.endpoint?.rest?.response(body) ?? HTTPResponse(status: 200, contentType: exchange.format.contentType, body: body)
         case .failure(let failure):
             let refusal = Refusal(failure)
             response = ErrorBody.response(to: refusal, in: exchange.format, id: exchange.id)

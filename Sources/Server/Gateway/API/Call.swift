@@ -5,7 +5,7 @@ internal import SecretStore
 
 /// One call of somebody who is known, or who brings a token, as an operation sees it.
 struct Call: Sendable {
-    let principal: Principal
+    var principal: Principal
     let endpoint: Endpoint
     let requestID: RequestID
     let services: Services
@@ -46,6 +46,7 @@ struct Call: Sendable {
     var account: AccountID { secrets.account }
     /// The node's wall clock when the call came in.
     var now: Timestamp { secrets.now }
+    var millisecond: Int64 { now.millisecondsSince1970 }
     /// Where the call runs, and where its later parts come back to.
     var eventLoop: any EventLoop { secrets.eventLoop }
 }

@@ -15,6 +15,7 @@ enum ErrorBody {
                 switch format {
                 // With AWS's name, text and status (sigv4.md section 4, rows 7 to 19).
                 case .json: json(ErrorWireForm(status: UInt16(clamping: failure.status), type: failure.type), failure.message)
+                case .rest: rest(ErrorWireForm(status: 403, type: failure.type), failure.message)
                 case .query(_, let namespace): xml(failure.queryForm, failure.queryMessage, namespace: namespace, id: id)
                 }
             answer.isFromStranger = true
@@ -25,6 +26,7 @@ enum ErrorBody {
     static func response(to error: APIError, in format: WireFormat, id: RequestID) -> HTTPResponse {
         switch format {
         case .json: json(error.code.wire, error.message)
+        case .rest: rest(error.code.restForm, error.message)
         case .query(_, let namespace): xml(error.code.queryForm, error.message ?? "", namespace: namespace, id: id)
         }
     }
@@ -107,6 +109,14 @@ enum ErrorBody {
         return HTTPResponse(status: form.status, body: json.finish(), holdsSecrets: false)
     }
 
+    /// Clients of REST services read the name from a header (lambda-api.md 2.2).
+    private static func rest(_ form: ErrorWireForm, _ message: String?) -> HTTPResponse {
+        var response = json(form, message)
+        response.contentType = WireFormat.rest.contentType
+        response.headers = [HTTPHeader("x-amzn-ErrorType", form.type)]
+        return response
+    }
+
     /// The form of AWS's Query services (`iam-api.md` 3.3).
     private static func xml(_ form: ErrorWireForm, _ message: String, namespace: String, id: RequestID) -> HTTPResponse {
         var xml = XMLWriter()
@@ -128,6 +138,17 @@ enum ErrorBody {
     }
 }
 
+extension APIError.Code {
+    fileprivate var restForm: ErrorWireForm {
+        switch self {
+        case .accessDenied, .unrecognizedClient: ErrorWireForm(status: 403, type: wire.type)
+        case .throttling: ErrorWireForm(status: 429, type: "TooManyRequestsException")
+        case .internalServiceError: ErrorWireForm(status: 500, type: "ServiceException")
+        default: wire
+        }
+    }
+}
+
 // MARK: Names in AWS's Query protocol (`iam-api.md` 3.3)
 
 extension APIError.Code {
@@ -144,7 +165,7 @@ extension APIError.Code {
         case .validation: ErrorWireForm(status: 400, type: "ValidationError")
         // Errors of services that speak JSON.
         case .decryptionFailure, .encryptionFailure, .invalidNextToken, .invalidParameter, .invalidRequest, .limitExceeded, .malformedPolicyDocument,
-            .publicPolicy, .resourceExists, .resourceNotFound, .parameterNotFound, .identity, .securityToken:
+            .publicPolicy, .resourceExists, .resourceNotFound, .parameterNotFound, .identity, .securityToken, .lambda:
             wire
         }
     }

@@ -59,5 +59,5 @@ enum Shapes {
     static let secretARN = StringShape(20...2048)
 
     /// Members whose JSON strings are read into ``SecretBytes``, wherever they stand.
-    static let secretMembers = ["SecretString", "SecretBinary", "RotationToken"]
+    static let secretMembers = ["SecretString", "SecretBinary", "RotationToken", "ZipFile"]
 }

@@ -10,8 +10,11 @@ protocol Operation: SendableMetatype {
     associatedtype Input: InputStructure
     associatedtype Output: Sendable
 
-    /// As requests and policies name it.
+    /// As requests name it.
     static var name: String { get }
+
+    /// As policies name it, behind the service.
+    static var action: String { get }
 
     /// What the call does something to.
     ///
@@ -48,6 +51,7 @@ protocol Operation: SendableMetatype {
 }
 
 extension Operation {
+    static var action: String { name }
     static var decidesItself: Bool { false }
     static var isUnsigned: Bool { false }
     static var isReadOnly: Bool { false }

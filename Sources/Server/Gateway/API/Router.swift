@@ -4,6 +4,8 @@ internal import Access
 final class Endpoint: Sendable {
     let service: Service
     let operation: any Operation.Type
+    /// The same, if it is one.
+    let rest: (any RESTOperation.Type)?
     /// As policies name it: `secretsmanager:GetSecretValue`.
     let action: String
     /// Tells who signed a request for it.
@@ -15,7 +17,8 @@ final class Endpoint: Sendable {
         self.operation = operation
         self.verifier = verifier
         self.counts = counts
-        action = "\(service.name):\(operation.name)"
+        action = "\(service.name):\(operation.action)"
+        rest = operation as? any RESTOperation.Type
     }
 }
 
@@ -24,6 +27,7 @@ struct Router: Sendable {
     /// By what the header says, which has one to four endpoints of a length.
     private var byTargetByteCount: [[(target: [UInt8], endpoint: Endpoint)]] = []
     private var byAction: [String: Endpoint] = [:]
+    private var byPath: [Endpoint] = []
 
     /// - Parameter verifier: Makes what checks the signatures for a service, by its signing name.
     init(counters: RequestCounters, verifier: (String) -> RequestVerifier) {
@@ -34,6 +38,7 @@ struct Router: Sendable {
                 switch service.format {
                 case .json(let prefix): add(endpoint, target: Array((prefix + operation.name).utf8))
                 case .query(let version, _): byAction[Self.key(operation.name, version)] = endpoint
+                case .rest: byPath.append(endpoint)
                 }
             }
         }
@@ -56,8 +61,8 @@ struct Router: Sendable {
 
     func route(_ request: borrowing HTTPRequest) throws(Refusal) -> Endpoint {
         if request.methodIs("GET"), request.pathIs("/"), let endpoint = presignedIdentity(request) { return endpoint }
-        // Row 1. AWS ignores the path; here nothing but "/" is an endpoint (sigv4.md section 5).
-        guard request.methodIs("POST"), request.pathIs("/") else { throw .misdirected(.noOperation) }
+        // Row 1. AWS ignores the path; here nothing but "/" and the paths of REST are endpoints (sigv4.md section 5).
+        guard request.methodIs("POST"), request.pathIs("/") else { return try endpoint(request.method, path: request.path) }
         let target = request.withHeader("x-amz-target") { self.endpoint(target: $0) }
         // No decompression before authentication.
         if let isEncoded = request.withHeader("content-encoding", { !Self.isIdentity($0) }), isEncoded { throw .misdirected(.noObject) }
@@ -80,6 +85,12 @@ struct Router: Sendable {
         // Row 6.
         guard let endpoint else { throw .misdirected(.unknownTarget) }
         return endpoint
+    }
+
+    private func endpoint(_ method: String, path: String) throws(Refusal) -> Endpoint {
+        let found = byPath.first { $0.rest?.route.method == method && $0.rest?.route.members(in: path) != nil }
+        guard let found else { throw .misdirected(.noOperation) }
+        return found
     }
 
     /// GetCallerIdentity with everything in the query: a token by which others learn who somebody is. Vault and Kubernetes pass it on.

@@ -10,7 +10,7 @@ struct Service: Sendable {
     let format: WireFormat
     let operations: [any Operation.Type]
 
-    static let all: [Service] = [.secretsManager, .iam, .securityTokens, .parameterStore]
+    static let all: [Service] = [.secretsManager, .iam, .securityTokens, .parameterStore, .lambda, .conclave]
 }
 
 /// How a service reads what it is asked, and writes what it answers.
@@ -19,18 +19,21 @@ enum WireFormat: Sendable {
     case json(targetPrefix: String)
     /// AWS Query: a form names `Action` and `Version`; the answer is XML of a namespace.
     case query(version: String, namespace: String)
+    /// REST JSON: see ``RESTOperation``.
+    case rest
 
     var contentType: String {
         switch self {
         case .json: HTTPResponse.awsJSON
         case .query: "text/xml"
+        case .rest: "application/json"
         }
     }
 
     /// - Throws: SerializationException for what is not of this format. It does not quote what stood there, which may be a secret.
     func read(_ body: RawSpan) throws(APIError) -> JSONValue {
         switch self {
-        case .json:
+        case .json, .rest:
             do throws(JSONError) {
                 return try JSONReader.read(body, secretMembers: Shapes.secretMembers)
             } catch {

@@ -14,13 +14,15 @@ package final class Services: Sendable {
     let authorizer: Authorizer
     let quota: RequestQuota
     let uses: UseRecorder
+    /// Whether a secret may be rotated every few seconds.
+    let takesShortSchedules: Bool
     private let clock: @Sendable () -> Timestamp
 
     /// - Parameters:
     ///   - requestsPerSecondMax: Of each user and role; 0 for no limit.
     ///   - clock: The wall clock.
     package init(
-        secrets: ClusterSecrets, requestsPerSecondMax: Int = 0, clock: @escaping @Sendable () -> Timestamp
+        secrets: ClusterSecrets, requestsPerSecondMax: Int = 0, takesShortSchedules: Bool = false, clock: @escaping @Sendable () -> Timestamp
     ) {
         self.secrets = secrets
         identities = IdentityDirectory(store: secrets.store, applier: secrets.applier)
@@ -28,6 +30,7 @@ package final class Services: Sendable {
         quota = RequestQuota(perSecondMax: requestsPerSecondMax)
         uses = UseRecorder(secrets, identities)
         self.clock = clock
+        self.takesShortSchedules = takesShortSchedules
         pageTokens = PageTokens(keyring: secrets.store.keyring)
         sessionTokens = SessionTokens(secrets.store)
     }

@@ -4,7 +4,7 @@ enum HTTPLimits {
     static let methodBytesMax = 32
     /// Longest request line without its line end, in bytes. It bounds the query as well.
     static let requestLineBytesMax = 8_192
-    /// Longest path, in bytes. Every call of the API goes to `/`.
+    /// Longest path, in bytes. Only Lambda has others than `/`.
     static let pathBytesMax = 2_048
     /// Longest header line without its line end, in bytes.
     static let headerLineBytesMax = 8_192
@@ -17,6 +17,8 @@ enum HTTPLimits {
     /// JSON lets a client write every character as `\u00XX`: a value of 65,536 bytes is then 393,216 bytes long, or 524,304 in base64, and
     /// 50 tags are 230,400 more. A test writes the largest CreateSecret in that way.
     static let bodyBytesMax = 1 << 20
+    /// The same for a request that brings a function's code, and says its length: 50 MiB in base64 (lambda-api.md 2.3).
+    static let codeBodyBytesMax = 70_167_211
     /// Most digits of a `Content-Length`: any such number fits an `Int`.
     static let contentLengthDigitsMax = 18
     /// Most hexadecimal digits of a chunk size: any such number fits an `Int`.

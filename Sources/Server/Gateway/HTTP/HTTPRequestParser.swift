@@ -136,7 +136,7 @@ struct HTTPRequestParser: Sendable {
         let line = position..<lineFeed - 1
         position = lineFeed + 1
         if line.isEmpty {
-            try finishHead()
+            try finishHead(bytes)
             return true
         }
         guard layout.fields.count < HTTPLimits.headersMax else { throw .headersTooLarge }
@@ -154,15 +154,20 @@ struct HTTPRequestParser: Sendable {
     }
 
     /// Decides, at the blank line, how long the body is (RFC 9112, section 6.3, without its tolerant cases).
-    private mutating func finishHead() throws(HTTPRefusal) {
+    private mutating func finishHead(_ bytes: UnsafePointer<UInt8>) throws(HTTPRefusal) {
         // HTTP/1.0 has no such rule, and health checks of load balancers make use of that (HAProxy's `option httpchk`).
         guard seen.contains(.host) || !isVersion1_1 else { throw .host }
         guard !isChunked || (contentLength == nil && isVersion1_1) else { throw .bodyLength }
         guard !expectsOther else { throw .expectation }
-        guard contentLength ?? 0 <= HTTPLimits.bodyBytesMax else { throw .bodyTooLarge }
+        guard contentLength ?? 0 <= HTTPLimits.bodyBytesMax || bringsCode(bytes) else { throw .bodyTooLarge }
         layout.body = position..<position
         bodyEnd = position
         phase = isChunked ? .chunkSize : .body(byteCount: contentLength ?? 0)
+    }
+
+    private func bringsCode(_ bytes: UnsafePointer<UInt8>) -> Bool {
+        let path = UnsafeBufferPointer(start: bytes + layout.path.lowerBound, count: layout.path.count)
+        return contentLength ?? 0 <= HTTPLimits.codeBodyBytesMax && seen.contains(.authorization) && path.starts(with: "/2015-03-31/functions".utf8)
     }
 
     /// Sets the end of a chunked body.

@@ -1,6 +1,7 @@
 internal import Access
 internal import Identities
 internal import Policies
+internal import Secrets
 internal import SecretStore
 
 /// A caller before the policies, with something that it wants to do something to.
@@ -37,6 +38,11 @@ struct AccessCheck {
                 guard case .text(let text)? = input(key) else { return input(key) ?? thing?.condition(key) }
                 return .text(identities?.spelled(policy: text) ?? text)
             }
+        case .function(let arn):
+            let function: LambdaFunction?
+            do { function = try call.services.secrets.store.function(arn) } catch { throw .internalFailure }
+            (name, shown, policy) = (ResourceName(arn: arn.description), arn.description, function?.policy)
+            input = { [input] key in input(key) ?? function?.condition(key) }
         case .renamed(let arn, let newName, let newPath):
             let thing = try call.services.identities.current(call.account)?.identities.facts(of: arn)
             let new = Self.renamed(thing?.arn ?? arn, to: newName, path: newPath)
@@ -45,7 +51,7 @@ struct AccessCheck {
         }
         guard let name else { throw .invalidName }
         self.name = name
-        policy = protection?.policy
+        if let protection { policy = protection.policy }
         facts = RequestFacts(call: call, standing: standing, protection: protection, input: input)
     }
 

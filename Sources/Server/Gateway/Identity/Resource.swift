@@ -8,6 +8,7 @@ enum Resource: Sendable {
     case secret(SecretTarget, id: String)
     /// A secret that is to be, by its name.
     case newSecret(String)
+    indirect case function(FunctionARN)
     /// Something else, such as a user or a role: its ARN, and what AWS's refusals call it.
     case identity(arn: String, shown: String)
     /// The same under another name or path, by its ARN of now. Nil for what stays.

@@ -39,6 +39,7 @@ struct SecretDescription: OutputStructure {
         if let type = record.type { json.member("Type", type) }
         if let description = record.description { json.member("Description", description) }
         if let kmsKeyID = record.kmsKeyID { json.member("KmsKeyId", kmsKeyID) }
+        record.rotation?.write(to: &json)
         json.member("LastChangedDate", record.changedAt)
         if let lastAccessedDay = record.lastAccessedDay { json.member("LastAccessedDate", lastAccessedDay) }
         if let deletion = record.deletion { json.member("DeletedDate", deletion.requestedAt) }
@@ -51,10 +52,11 @@ struct SecretDescription: OutputStructure {
 
     /// The record has come without its deprecated versions. The member is left out when no version has a label.
     private func writeVersions(to json: inout JSONWriter) {
-        guard !record.versions.isEmpty else { return }
+        let versions = record.shownVersions
+        guard !versions.isEmpty else { return }
         json.name(versionsMember)
         json.beginObject()
-        for version in record.versions {
+        for version in versions {
             json.name(version.id.rawValue)
             json.beginArray()
             for label in version.labels { json.string(label.rawValue) }

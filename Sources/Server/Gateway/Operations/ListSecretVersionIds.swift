@@ -62,7 +62,7 @@ enum ListSecretVersionIds: SecretOperation {
     private static func page(of record: SecretRecord, _ input: Input, _ call: Call) throws(APIError) -> Output {
         let arn = call.arn(of: record)
         let scope = call.pageScope([arn.description, input.includesDeprecated ? "all" : "labelled"])
-        var remaining = record.versions[...]
+        var remaining = record.shownVersions[...]
         if let token = input.nextToken {
             // The cursor is the version that the last page ended with. Should it have been dropped since, this page begins the list anew:
             // better a version twice than one never.

@@ -19,17 +19,23 @@ extension Call {
     }
 
     func list(_ query: ListQuery, _ filters: FilterSet, token: String?, _ scope: PageTokens.Scope) throws(APIError) -> Reply<Page> {
+        try list(query, token: token, scope) { [region = services.scope.region] record in
+            filters.matches(
+                name: record.name.rawValue, description: record.description, tags: record.tags ?? [],
+                primaryRegion: record.replication.map { $0.primaryRegion ?? region })
+        }
+    }
+
+    func list(
+        _ query: ListQuery, token: String?, _ scope: PageTokens.Scope, where isWanted: @escaping @Sendable (SecretRecord) -> Bool
+    ) throws(APIError) -> Reply<Page> {
         var query = query
         if let token {
             guard let cursor = ListCursor(try services.pageTokens.cursor(in: token, scope, now: now)) else { throw .invalidNextToken }
             query.cursor = cursor
         }
         return try awsErrors { () throws(SecretsFailure) in
-            try secrets.list(query) { [region = services.scope.region] record in
-                filters.matches(
-                    name: record.name.rawValue, description: record.description, tags: record.tags ?? [],
-                    primaryRegion: record.replication.map { $0.primaryRegion ?? region })
-            }
+            try secrets.list(query, where: isWanted)
         }.map { page in
             Page(records: page.records, nextToken: page.next.map { services.pageTokens.token(cursor: $0.bytes, scope, now: now) })
         }

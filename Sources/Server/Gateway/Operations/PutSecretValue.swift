@@ -1,3 +1,4 @@
+internal import OpenSSL
 internal import Secrets
 internal import SecretStore
 
@@ -10,14 +11,14 @@ enum PutSecretValue: SecretOperation {
         let token: String?
         let value: SecretValueInput
         let stages: [String]?
+        let rotationToken: SecretBytes?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             token = members.optional("ClientRequestToken", Shapes.clientRequestToken)
             value = SecretValueInput(reading: &members)
             stages = members.optional("VersionStages", Shapes.versionStages)
-            // Only rotation hands such tokens out; until then its form is all that can be checked.
-            _ = members.optional("RotationToken", Shapes.rotationToken)
+            rotationToken = members.optional("RotationToken", Shapes.rotationToken)
         }
     }
 
@@ -38,7 +39,11 @@ enum PutSecretValue: SecretOperation {
         let token = try requireToken(input.token)
         guard let value = try input.value.value() else { throw .noValue }
         let stages = input.stages.map { $0.map { StagingLabel($0) } }
-        return try call.writer(of: secret).flatMap { writer throws(APIError) in
+        var writer = try call.writer(of: secret)
+        if let rotationToken = input.rotationToken {
+            writer = try call.check(rotationToken: rotationToken, for: token, of: secret).flatMap { [writer] _ in writer }
+        }
+        return try writer.flatMap { writer throws(APIError) in
             try call.change(secret) { secret in
                 .putSecretValue(.init(secret: secret, version: writer.newVersion(token, value, of: secret), stages: stages))
             }

@@ -2,15 +2,15 @@ internal import Policies
 internal import Secrets
 internal import SecretStore
 
-/// RotateSecret (behaviour 3.13): checked, then refused.
-enum RotateSecret: OperationNotOffered {
+/// RotateSecret (behaviour 3.13): sets function and rules, and begins a rotation or a test of it.
+enum RotateSecret: SecretOperation {
     static let name = "RotateSecret"
 
     struct Input: SecretInput {
         let secretID: String
         let token: String?
         let lambdaARN: String?
-        let rules: RotationRules?
+        let rules: RotationRulesInput?
         let externalRoleARN: String?
         let rotatesImmediately: Bool?
 
@@ -18,7 +18,7 @@ enum RotateSecret: OperationNotOffered {
             secretID = members.required("SecretId", Shapes.secretID)
             token = members.optional("ClientRequestToken", Shapes.clientRequestToken)
             lambdaARN = members.optional("RotationLambdaARN", Shapes.rotationLambdaARN)
-            rules = members.optional("RotationRules", StructureShape(RotationRules.self))
+            rules = members.optional("RotationRules", StructureShape(RotationRulesInput.self))
             _ = members.optional("ExternalSecretRotationMetadata", ExternalRotationItem.list)
             externalRoleARN = members.optional("ExternalSecretRotationRoleArn", Shapes.roleARN)
             rotatesImmediately = members.optional("RotateImmediately", BooleanShape())
@@ -35,41 +35,22 @@ enum RotateSecret: OperationNotOffered {
         }
     }
 
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { [Right("lambda:InvokeFunction", on: input.lambdaARN)].compactMap { $0 } }
-
-    static func checkBeforeLookup(_ input: Input, _ call: Call) throws(APIError) {
-        _ = try requireToken(input.token, orElse: .invalidParameter)
-    }
-
-    /// In AWS's order, as far as it is known (behaviour 3.13).
-    static func checkAfterLookup(_ input: Input, _ call: Call) throws(APIError) {
-        try input.rules?.check()
-        // No secret has a function stored.
-        guard let lambdaARN = input.lambdaARN, !lambdaARN.isEmpty else {
-            throw APIError(.invalidRequest, "No Lambda rotation function ARN is associated with this secret.")
+    /// In AWS's order, as far as it is known.
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
+        let token = try requireToken(input.token, orElse: .invalidParameter)
+        return try call.requireLive(secret).flatMap { record throws(APIError) in
+            let rules = try input.rules?.rules(takesSeconds: call.services.takesShortSchedules)
+            return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap { function throws(APIError) in
+                let start: Reply<RotationCommand.Start> =
+                    input.rotatesImmediately == false ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
+                return try start.flatMap { start throws(APIError) in try call.rotate(record, .rotate(function: function.arn.qualified, rules, start)) }
+            }
         }
-        let region = call.services.scope.region
-        guard isFunction(lambdaARN, in: call.services.scope) else {
-            throw APIError(
-                .invalidRequest,
-                "Invalid rotation Lambda ARN. Ensure the ARN matches format arn:aws:lambda:\(region):<account>:function:<functionName>.")
-        }
-    }
-
-    /// Of a function's name (Lambda API, `NameSpacedFunctionArn`), and `$` for the qualifier `$LATEST`.
-    private static let functionCharacters = CharacterSet128(CharacterSet128.alphanumerics + "-_.$")
-
-    /// Whether the text is the ARN of a function of this region, perhaps with a qualifier.
-    private static func isFunction(_ arn: String, in scope: ARNScope) -> Bool {
-        let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
-        return (7...8).contains(fields.count) && fields[0] == "arn" && fields[1] == scope.partition && fields[2] == "lambda"
-            && fields[3] == scope.region && AccountID(String(fields[4])) != nil && fields[5] == "function"
-            && fields[6...].allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(functionCharacters.contains) }
     }
 }
 
 /// `RotationRulesType`.
-struct RotationRules: InputStructure {
+struct RotationRulesInput: InputStructure {
     let automaticallyAfterDays: Int64?
     let duration: String?
     let scheduleExpression: String?
@@ -80,8 +61,9 @@ struct RotationRules: InputStructure {
         scheduleExpression = members.optional("ScheduleExpression", Shapes.scheduleExpression)
     }
 
-    /// - Throws: InvalidParameterException for members that do not go together.
-    func check() throws(APIError) {
+    /// - Returns: Nil if it has no member.
+    /// - Throws: InvalidParameterException for members that make no schedule.
+    func rules(takesSeconds: Bool) throws(APIError) -> RotationRules? {
         guard duration == nil || automaticallyAfterDays != nil || scheduleExpression != nil else {
             throw APIError(
                 .invalidParameter, "You must provide a schedule expression or rotation frequency when using the duration option.")
@@ -89,6 +71,15 @@ struct RotationRules: InputStructure {
         guard automaticallyAfterDays == nil || scheduleExpression == nil else {
             throw APIError(.invalidParameter, "You cannot specify both rotation frequency and schedule expression together.")
         }
+        guard automaticallyAfterDays != nil || scheduleExpression != nil else { return nil }
+        let rules = RotationRules(days: automaticallyAfterDays.map { UInt16($0) }, expression: scheduleExpression, duration: duration)
+        do throws(ScheduleError) {
+            if try RotationSchedule(rules).isShort, !takesSeconds { throw RotationSchedule.rateOutOfRange }
+        } catch {
+            // AWS's text is not known.
+            throw APIError(.invalidParameter, "Invalid rotation schedule. \(error.reason)")
+        }
+        return rules
     }
 }
 
@@ -102,11 +93,15 @@ struct ExternalRotationItem: InputStructure {
     }
 }
 
-/// CancelRotateSecret (behaviour 3.14). No secret has a rotation yet, so there is never one to end, which is a success.
+/// CancelRotateSecret (behaviour 3.14).
 enum CancelRotateSecret: SecretOperation {
     static let name = "CancelRotateSecret"
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<SecretOutput> {
-        try call.requireLive(secret).map { secret in SecretOutput(call.arn(of: secret)) }
+    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
+        try call.requireLive(secret).flatMap { record throws(APIError) in
+            // Nothing is to be written, so this also works while nodes of an older release run.
+            if record.rotation == nil, record.replication?.primaryRegion == nil { return .now(RotationOutput(secret: SecretOutput(call.arn(of: record)))) }
+            return try call.rotate(record, .cancel)
+        }
     }
 }

@@ -25,11 +25,11 @@ struct AskedAction {
             throw OperatorError("\(text) is called with an identity provider's token, by nobody who has an ARN: read the role's trust policy")
         }
         let known = Service.all.first { [service] in $0.name == service }
-        operation = known?.operations.first { $0.name.lowercased() == name }
+        operation = known?.operations.first { $0.action.lowercased() == name }
         guard known == nil || operation != nil || Self.parts.contains(text.lowercased()) else {
             throw OperatorError("\(service) has no action '\(parts[1])': look at the spelling")
         }
-        action = Action(operation.map { [service] in "\(service):\($0.name)" } ?? text)
+        action = Action(operation.map { [service] in "\(service):\($0.action)" } ?? text)
     }
 
     /// What a statement has for an action on secrets, and is none: AWS takes such a policy, and so do we. No other service is named after secrets.

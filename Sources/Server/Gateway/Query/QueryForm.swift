@@ -31,6 +31,18 @@ enum QueryForm {
         return parameters.count <= parametersMax ? QueryParameter.object(parameters) : nil
     }
 
+    /// The parameters of a query, as they stand.
+    static func pairs(in query: RawSpan) -> [(name: String, value: String)] {
+        var pairs: [(name: String, value: String)] = []
+        forEachPair(in: query) { pair in
+            pairs.append((text(Decoded(rest: pair.name)), text(Decoded(rest: pair.value))))
+            return true
+        }
+        return pairs
+    }
+
+    static func decoded(_ encoded: Substring) -> String { Array(encoded.utf8).withUnsafeBytes { text(Decoded(rest: $0[...])) } }
+
     private typealias Bytes = Slice<UnsafeRawBufferPointer>
 
     /// - Parameter visit: Whether to go on.

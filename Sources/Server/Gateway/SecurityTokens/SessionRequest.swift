@@ -124,6 +124,12 @@ struct NewSession: Sendable {
         }
     }
 
+    func write(to json: inout JSONWriter) {
+        json.member("AccessKeyId", credentials.accessKeyID)
+        json.member("SecretAccessKey", secretText: credentials.secret)
+        json.member("SessionToken", credentials.sessionToken)
+    }
+
     /// How much of the room in a token is taken, in percent.
     func writeSize(to xml: inout XMLWriter) {
         xml.element(

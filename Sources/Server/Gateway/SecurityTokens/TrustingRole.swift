@@ -15,7 +15,7 @@ struct RoleApplicant {
 /// A role that somebody wants to take, of any account.
 struct TrustingRole {
     private let role: Role
-    private let trust: Policy
+    let trust: Policy
 
     /// Longest session that is opened from another one, in seconds.
     private static let chainedSecondsMax = 3_600

@@ -7,7 +7,7 @@ enum AWSPolicies {
 
     static let all: Table<PolicyRecord> = {
         var table = Table<PolicyRecord>()
-        for record in [administratorAccess, powerUserAccess, secretsManagerReadWrite, iamFullAccess, iamReadOnlyAccess] {
+        for record in [administratorAccess, powerUserAccess, secretsManagerReadWrite, iamFullAccess, iamReadOnlyAccess, lambdaBasicExecution] {
             table.put(record, byteCount: 0)
         }
         return table
@@ -67,11 +67,20 @@ enum AWSPolicies {
         "Resource":"*"}]}
         """#)
 
+    /// It grants nothing here, but nearly every function's role has it.
+    private static let lambdaBasicExecution = policy(
+        "AWSLambdaBasicExecutionRole", path: "/service-role/", id: "ANPAJNCQGXC42545SKXIK", at: 1_428_591_823, version: 1,
+        "Provides write permissions to CloudWatch Logs.",
+        #"""
+        {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["logs:CreateLogGroup","logs:CreateLogStream","logs:PutLogEvents"],
+        "Resource":"*"}]}
+        """#)
+
     private static func policy(
-        _ name: String, id: String, at time: Int64, version: Int, _ description: String, _ document: String
+        _ name: String, path: String = "/", id: String, at time: Int64, version: Int, _ description: String, _ document: String
     ) -> PolicyRecord {
         PolicyRecord(
-            name: name, path: "/", id: id, createdAt: time, description: description,
+            name: name, path: path, id: id, createdAt: time, description: description,
             versions: [.init(number: version, createdAt: time, document: PolicyDocument(document))], defaultVersion: version, newestVersion: version)
     }
 }

@@ -68,6 +68,11 @@ enum Reader {
         }
     }
 
+    static func flag(_ text: String) throws(Objection) -> Bool {
+        guard let flag = Bool(text.trimmed.lowercased()) else { throw Objection("is neither true nor false") }
+        return flag
+    }
+
     static func logLevel(_ text: String) throws(Objection) -> Logger.Level {
         guard let level = Logger.Level(rawValue: text.trimmed.lowercased()) else {
             throw Objection("is not a log level; give \(Logger.Level.allCases.map(\.rawValue).joined(separator: ", "))")

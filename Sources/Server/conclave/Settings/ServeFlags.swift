@@ -56,6 +56,9 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "Requests that each user or role may make in a second; 0 for no limit. (default: 10000)")
     var requestsPerSecondMax: String?
 
+    @Option(help: "true lets rotation schedules count in seconds, like rate(30 seconds): for trials. (default: false)")
+    var shortSchedules: String?
+
     @Option(help: "trace, debug, info, notice, warning, error or critical. (default: info)")
     var logLevel: String?
 
@@ -76,7 +79,7 @@ struct ServeFlags: ParsableArguments {
             "join-authority-file": joinAuthorityFile, "tls-names": tlsNames, "seal-key-file": sealKeyFile,
             "tls-certificate-file": tlsCertificateFile, "tls-key-file": tlsKeyFile, "event-loops": eventLoops, "connections-max": connectionsMax,
             "requests-per-second-max": requestsPerSecondMax, "log-level": logLevel, "reserve-free-bytes": reserveFreeBytes,
-            "shutdown-grace-seconds": shutdownGraceSeconds, "snapshot-directory": snapshotDirectory,
+            "shutdown-grace-seconds": shutdownGraceSeconds, "snapshot-directory": snapshotDirectory, "short-schedules": shortSchedules,
         ]
         let file = config ?? Variables.text(Variables.name(of: "config"))
         return SettingsSource(

@@ -46,6 +46,8 @@ struct ServeSettings: Sendable {
     var connectionsMax = 10_000
     /// `requests-per-second-max`: requests that each user or role may make at this node in a second; 0 for no limit. Default 10,000.
     var requestsPerSecondMax = 10_000
+    /// `short-schedules`: whether rotation schedules may count in seconds. Default false.
+    var takesShortSchedules = false
     /// `log-level`: trace, debug, info, notice, warning, error or critical. Default info.
     var logLevel = Logger.Level.info
     /// `reserve-free-bytes`: writes are refused while the file system has less free space. Default 256 MiB.
@@ -57,7 +59,7 @@ struct ServeSettings: Sendable {
     static let names = [
         "data-dir", "listen", "peer-listen", "peer-advertise", "api-advertise", "ops-listen", "join", "join-token-file", "join-identity-file",
         "join-authority-file", "tls-names", "seal-key-file", "tls-certificate-file", "tls-key-file", "event-loops", "connections-max",
-        "requests-per-second-max", "log-level", "reserve-free-bytes", "shutdown-grace-seconds", "snapshot-directory",
+        "requests-per-second-max", "log-level", "reserve-free-bytes", "shutdown-grace-seconds", "snapshot-directory", "short-schedules",
     ]
     /// Those that take several values: separated by commas, in the file also as a list.
     static let lists = ["join", "tls-names"]
@@ -93,6 +95,7 @@ struct ServeSettings: Sendable {
         eventLoopCount = try source.read("event-loops", Reader.number(in: 1...256)) ?? max(1, sysconf(CInt(_SC_NPROCESSORS_ONLN)))
         if let number = try source.read("connections-max", Reader.number(in: 1...1_000_000)) { connectionsMax = number }
         if let number = try source.read("requests-per-second-max", Reader.number(in: 0...1_000_000_000)) { requestsPerSecondMax = number }
+        takesShortSchedules = try source.read("short-schedules", Reader.flag) ?? false
         if let number = try source.read("reserve-free-bytes", Reader.number(in: 0...(1 << 50))) { reserveFreeByteCount = number }
         if let number = try source.read("shutdown-grace-seconds", Reader.number(in: 0...3_600)) { shutdownGraceSeconds = number }
         if let level = try source.read("log-level", Reader.logLevel) { logLevel = level }

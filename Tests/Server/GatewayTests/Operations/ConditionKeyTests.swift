@@ -123,9 +123,9 @@ struct ConditionKeyTests {
         let fitting = try await user("fitting", wanting: value)
         let subject: [String: any Sendable] = row.operation == "CreateSecret" ? row.needed : row.needed.merging(["SecretId": "s"]) { $1 }
         let whole = subject.merging(row.asked) { $1 }
-        #expect(try await service.call(row.operation, whole, as: other).refusal.type == "AccessDeniedException")
+        #expect(try await service.call(row.operation, whole, as: other).isDeniedToCaller)
         if !row.asked.isEmpty { #expect(try await service.call(row.operation, subject, as: fitting).refusal.type == "AccessDeniedException") }
-        #expect(try await service.call(row.operation, whole, as: fitting).refusal.type != "AccessDeniedException")
+        #expect(try await service.call(row.operation, whole, as: fitting).isDeniedToCaller == false)
     }
 
     @Test func `of tags that differ in their letter case alone the older one decides`() async throws {

@@ -38,7 +38,7 @@ struct FurtherRightsTests {
             try await service.call(operation, members, as: without).refusal
                 == .denied("arn:aws:iam::123456789012:user/u", action, on: resource, "because no identity-based policy allows the \(action) action"))
         let with = try await service.makeUser("w", policy: Document.of(Document.statement(["*"])))
-        #expect(try await service.call(operation, members, as: with).refusal.type != "AccessDeniedException")
+        #expect(try await service.call(operation, members, as: with).isDeniedToCaller == false)
     }
 
     @Test func `a secret without tags and replicas needs one right`() async throws {
@@ -67,4 +67,9 @@ struct FurtherRightsTests {
         let byFilter = try await service.call("BatchGetSecretValue", ["Filters": [filter("name", ["a", "b"])]], as: user)
         #expect(byFilter.list("SecretValues").count == 1 && byFilter.list("Errors").count == 1)
     }
+}
+
+extension TestAnswer {
+    /// A function that Secrets Manager may not invoke is refused with the same code.
+    var isDeniedToCaller: Bool { refusal.type == "AccessDeniedException" && !body.contains("Secrets Manager cannot invoke") }
 }

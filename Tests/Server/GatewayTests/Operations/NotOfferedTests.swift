@@ -2,14 +2,13 @@ import Testing
 
 @testable import Gateway
 
-@Suite("Rotation and replicas in other accounts, which later versions bring", .timeLimit(.minutes(1)))
+@Suite("Refusals of rotation and replication, and replicas in other accounts", .timeLimit(.minutes(1)))
 struct NotOfferedTests {
     static let lambda = "arn:aws:lambda:us-east-1:123456789012:function:f"
     static let replica = "arn:aws:secretsmanager:us-east-1:210987654321:secret:s-abcdef"
 
     /// An operation, and members that make the call complete.
     static let operations: [(name: String, members: [String: any Sendable])] = [
-        ("RotateSecret", ["ClientRequestToken": newToken(), "RotationLambdaARN": lambda, "RotationRules": ["AutomaticallyAfterDays": 30]]),
         ("AssociateCrossAccountReplica", ["CrossAccountReplicaARN": replica]), ("DisassociateCrossAccountReplica", ["CrossAccountReplicaARN": replica]),
     ]
 

@@ -1,0 +1,55 @@
+import ByteCodec
+import Keyring
+import LMDB
+
+/// A secret's rotation, with all that tells where it stands.
+package struct RotationReport: Sendable {
+    package let record: SecretRecord
+    package let rotation: SecretRotation
+    package let invocation: Invocation?
+}
+
+/// How many rotations need somebody to look at them.
+package struct RotationTroubles: Sendable {
+    /// A step has failed, and no later try has come to the end.
+    package var failing = 0
+    /// The window has closed without a rotation.
+    package var overdue = 0
+}
+
+extension SecretStore {
+    package func rotationReport(of record: SecretRecord) throws -> RotationReport {
+        try environment.read { txn in
+            let rotation = try rotation(of: record, in: txn)
+            guard let key = rotation.invocation else { return RotationReport(record: record, rotation: rotation, invocation: nil) }
+            return RotationReport(record: record, rotation: rotation, invocation: try invocation(key, in: txn))
+        }
+    }
+
+    /// Opens the row of each rotated secret.
+    package func rotationTroubles(at now: Timestamp) throws -> RotationTroubles {
+        try environment.read { txn in
+            var troubles = RotationTroubles()
+            try tables.rotations.raw.forEach(in: txn) { key, sealed in
+                let rotation = try rotation(in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+                if let run = rotation.run, run.failureCount > 0, run.phase != .paused { troubles.failing += 1 }
+                if let window = rotation.window, window.upperBound < now { troubles.overdue += 1 }
+                return .continue
+            }
+            return troubles
+        }
+    }
+
+    func rotation(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> SecretRotation? {
+        try open(tables.rotations, key: StateKeys.number(number).span.bytes, in: txn).map(rotation(in:))
+    }
+
+    /// An empty one for a secret that has none.
+    func rotation(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> SecretRotation {
+        try rotation(of: record.number, in: txn) ?? SecretRotation(current: record.version(labelled: .current)?.id)
+    }
+
+    private func rotation(in row: [UInt8]) throws -> SecretRotation {
+        try decode(tables.rotations) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() } }
+    }
+}

@@ -1,0 +1,75 @@
+internal import OpenSSL
+internal import Secrets
+internal import SecretStore
+
+/// A function's zip file on its way into the state. A node never unpacks it: runners do.
+struct FunctionCode: InputStructure {
+    /// AWS's.
+    private static let byteCountMax = 50 << 20
+    /// Every node and every snapshot holds all code.
+    private static let accountByteCountMax = 1 << 30
+    private static let functionsMax = 1_000
+    /// So many parts are proposed at once: other writes get their turn between them.
+    private static let partsAtOnce = 8
+
+    let zip: SecretBytes?
+
+    init(reading members: inout Members) { zip = members.optional("ZipFile", SecretBlobShape(length: 0...Int.max)) }
+
+    func check() throws(APIError) {
+        guard let zip else { return }
+        guard zip.count < Self.byteCountMax else { throw APIError(.lambda(.tooLarge), "Zipped size must be smaller than \(Self.byteCountMax) bytes") }
+        guard let count = zip.withUnsafeBytes(Self.entryCount) else {
+            throw .invalidValue("Could not unzip uploaded file. Please check your file, then try to upload again.")
+        }
+        guard count > 0 else { throw .invalidValue("Uploaded file must be a non-empty zip") }
+    }
+
+    /// By the record that ends a zip file: 22 bytes, before a comment of up to 65,535 (PKWARE's APPNOTE, 4.3.16).
+    private static func entryCount(_ zip: UnsafeRawBufferPointer) -> Int? {
+        let start = zip.indices.dropLast(21).suffix(65_536).last { zip[$0...].starts(with: [0x50, 0x4B, 5, 6]) }
+        return start.map { Int(zip[$0 + 10]) | Int(zip[$0 + 11]) << 8 }
+    }
+
+    /// Stores the code of the function that the call touches, if the account has room for both.
+    ///
+    /// - Returns: What gives a function that code.
+    func upload(_ call: Call) throws(APIError) -> Reply<@Sendable (inout LambdaFunction) -> Void> {
+        let key = call.functionARN.key
+        let zip = zip ?? SecretBytes(count: 0) { _ in }
+        let partByteCount = Limits.functionPayloadBytesMax
+        return try call.read { (all: try $0.functions(of: key.account), own: try $0.function(key)) }.flatMap { known throws(APIError) in
+            let others = known.all.filter { $0 != known.own }
+            let byteCount = others.reduce(zip.count) { $0 + Int($1.code?.partCount ?? 0) * partByteCount }
+            guard others.count < Self.functionsMax, byteCount <= Self.accountByteCountMax else {
+                throw APIError(.lambda(.codeStorageExceeded), "An account may have 1000 functions with 1 GiB of code. Delete some.")
+            }
+            let id = CodeID(partCount: UInt16((zip.count + partByteCount - 1) / partByteCount), at: call.now)
+            let hash = PageTokens.base64(SHA256.hash(zip.bytes).bytes)
+            return try Self.put(zip, as: id, from: 0, call).map { _ in
+                { function in
+                    function.code = id.partCount > 0 ? id : nil
+                    (function.content.codeByteCount, function.content.codeHash) = (Int64(zip.count), hash)
+                    function.content.changedAt = call.millisecond
+                }
+            }
+        }
+    }
+
+    private static func put(_ zip: SecretBytes, as id: CodeID, from first: UInt16, _ call: Call) throws(APIError) -> Reply<Void> {
+        let parts = (first..<id.partCount).prefix(partsAtOnce)
+        guard !parts.isEmpty else { return .now(()) }
+        let commands = parts.map { part in
+            let bytes = zip.withUnsafeBytes { zip in
+                let slice = zip.dropFirst(Int(part) * Limits.functionPayloadBytesMax).prefix(Limits.functionPayloadBytesMax)
+                return [UInt8](UnsafeRawBufferPointer(rebasing: slice))
+            }
+            return FunctionCommand.putCode(id, part: part, bytes)
+        }
+        return try call.propose(commands).flatMap { _ throws(APIError) in try put(zip, as: id, from: parts.upperBound, call) }
+    }
+}
+
+extension APIError {
+    static let noCode = invalidValue("Give the function's code as ZipFile. This server reads neither S3 nor images.")
+}

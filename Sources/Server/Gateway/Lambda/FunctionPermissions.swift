@@ -1,0 +1,173 @@
+internal import Policies
+internal import Secrets
+internal import SecretStore
+
+/// A statement of a function's policy (lambda-api.md 2.6).
+struct FunctionPermission: Codable, InputStructure {
+    static let id = StringShape(1...100, pattern: Pattern("([a-zA-Z0-9-_.]+)", of: CharacterSet128(CharacterSet128.alphanumerics + "-_.")))
+
+    let id: String
+    let action: String
+    var principal: String
+    let sourceARN: String?
+    let sourceAccount: String?
+    let organization: String?
+
+    init(reading members: inout Members) {
+        id = members.required("StatementId", Self.id)
+        action = members.required("Action", StringShape(1...128))
+        principal = members.required("Principal", StringShape(1...2_048))
+        sourceARN = members.optional("SourceArn", StringShape(1...2_048))
+        sourceAccount = members.optional("SourceAccount", StringShape(12...12))
+        organization = members.optional("PrincipalOrgID", StringShape(12...34))
+    }
+
+    /// Nothing is a list: Terraform could not read one.
+    func write(on function: FunctionARN, to json: inout JSONWriter) {
+        json.member("Sid", id)
+        json.member("Effect", "Allow")
+        if principal == "*" {
+            json.member("Principal", principal)
+        } else {
+            json.member("Principal", [principal.hasSuffix(".amazonaws.com") ? "Service" : "AWS": principal])
+        }
+        json.member("Action", action)
+        json.member("Resource", function.description)
+        let equal = ["AWS:SourceAccount": sourceAccount, "aws:PrincipalOrgID": organization].compactMapValues { $0 }
+        guard sourceARN != nil || !equal.isEmpty else { return }
+        json.object("Condition") { json in
+            if !equal.isEmpty { json.member("StringEquals", equal) }
+            if let sourceARN { json.member("ArnLike", ["AWS:SourceArn": sourceARN]) }
+        }
+    }
+}
+
+extension LambdaFunction {
+    fileprivate var policyText: String {
+        JSONWriter.text { json in
+            json.member("Version", "2012-10-17")
+            json.member("Id", "default")
+            json.array("Statement", content.permissions) { json, permission in json.object { permission.write(on: arn, to: &$0) } }
+        }
+    }
+
+    var policy: Policy? { content.permissions.isEmpty ? nil : try? Policy(stored: policyText, for: .resource) }
+
+    /// Whether Secrets Manager may invoke it for that secret.
+    func mayRotate(_ secret: SecretARN) -> Bool {
+        guard secret.account == arn.key.account, let policy else { return false }
+        return policy.lets("secretsmanager.amazonaws.com", Invoke.right, on: arn.description, for: secret.description)
+    }
+}
+
+extension Policy {
+    /// Whether a service may do something to what this policy hangs on.
+    ///
+    /// - Parameter source: The ARN of what it acts for.
+    func lets(_ service: String, _ action: String, on arn: String, for source: String) -> Bool {
+        guard let resource = ResourceName(arn: arn) else { return false }
+        let request = AccessRequest(caller: .service(service), action: Action(action), resource: resource)
+        return CallerPolicies.none.decide(request, resourcePolicy: self) { key in
+            switch key {
+            case .known(.sourceARN): .text(source)
+            case .known(.sourceAccount): ResourceName(arn: source).map { .text($0.account) }
+            case .known(.principalIsAWSService): .flag(true)
+            case .known(.principalServiceName): .text(service)
+            default: nil
+            }
+        }.isAllowed
+    }
+}
+
+enum AddPermission: FunctionOperation {
+    static let name = "AddPermission"
+    static let route = RESTRoute("POST", "/2015-03-31/functions/{FunctionName}/policy", status: 201)
+    private static let policyByteCountMax = 20_480
+
+    struct Input: FunctionInput {
+        let target: FunctionTarget
+        let permission: FunctionPermission
+        let revision: String?
+
+        init(reading members: inout Members) {
+            target = FunctionTarget(reading: &members)
+            permission = FunctionPermission(reading: &members)
+            revision = members.optional("RevisionId", StringShape())
+        }
+    }
+
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
+        key == .other("lambda:principal") ? .text(input.permission.principal) : nil
+    }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        var given = input.permission
+        if let account = AccountID(given.principal) { given.principal = "arn:\(call.services.scope.partition):iam::\(account):root" }
+        let permission = given
+        guard permission.action == "*" || permission.action.hasPrefix("lambda:") else { throw .invalidValue("The Action must begin with 'lambda:'.") }
+        return try call.changeFunction(ifAt: input.revision) { function throws(APIError) in try add(permission, to: &function) }.map { function in
+            PlainOutput { $0.member("Statement", JSONWriter.text { permission.write(on: function.arn, to: &$0) }) }
+        }
+    }
+
+    private static func add(_ permission: FunctionPermission, to function: inout LambdaFunction) throws(APIError) {
+        guard !function.content.permissions.contains(where: { $0.id == permission.id }) else {
+            throw APIError(
+                .lambda(.conflict),
+                "The statement id (\(permission.id)) provided already exists. Please provide a new statement id, or remove the existing statement.")
+        }
+        function.content.permissions.append(permission)
+        let text = function.policyText
+        guard text.utf8.count <= policyByteCountMax else {
+            throw APIError(
+                .lambda(.policyLengthExceeded), "The final policy size (\(text.utf8.count)) is bigger than the limit (\(policyByteCountMax)).")
+        }
+        guard (try? Policy(text, for: .resource)) != nil else {
+            throw .invalidValue("The provided principal was invalid. Please check the principal and try again.")
+        }
+    }
+}
+
+enum RemovePermission: FunctionOperation {
+    static let name = "RemovePermission"
+    static let route = RESTRoute("DELETE", "/2015-03-31/functions/{FunctionName}/policy/{StatementId}", status: 204)
+
+    struct Input: FunctionInput {
+        let target: FunctionTarget
+        let id: String
+        let revision: String?
+
+        init(reading members: inout Members) {
+            target = FunctionTarget(reading: &members)
+            id = members.required("StatementId", FunctionPermission.id)
+            revision = members.query("RevisionId").first
+        }
+    }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
+        try call.changeFunction(ifAt: input.revision) { function throws(APIError) in
+            let permissions = function.content.permissions
+            guard !permissions.isEmpty else { throw APIError(.lambda(.notFound), "No policy is associated with the given resource.") }
+            guard let index = permissions.firstIndex(where: { $0.id == input.id }) else {
+                throw APIError(.lambda(.notFound), "Statement \(input.id) is not found in resource policy.")
+            }
+            function.content.permissions.remove(at: index)
+        }.map { _ in NoOutput() }
+    }
+}
+
+enum GetFunctionPolicy: FunctionOperation {
+    static let name = "GetPolicy"
+    static let route = RESTRoute("GET", "/2015-03-31/functions/{FunctionName}/policy")
+    static let isReadOnly = true
+
+    static func run(_ input: FunctionTarget, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        try call.function().map { function throws(APIError) in
+            guard !function.content.permissions.isEmpty else { throw APIError(.lambda(.notFound), "The resource you requested does not exist.") }
+            return PlainOutput { json in
+                json.member("Policy", function.policyText)
+                json.member("RevisionId", function.revision.rawValue)
+            }
+        }
+    }
+}

@@ -1,0 +1,40 @@
+internal import Access
+internal import Identities
+internal import SecretStore
+
+/// The role whose rights a function has while it runs.
+struct FunctionRole {
+    static let service = "lambda.amazonaws.com"
+    /// All that a step may do beyond its own secret, as far as the role allows it.
+    private static let reading = ["secretsmanager:Get*", "secretsmanager:BatchGet*", "secretsmanager:Describe*", "secretsmanager:List*"]
+
+    private let source: Session.Source
+    private let function: FunctionKey
+
+    /// - Throws: Lambda's error for a role that the function's account does not have, or that does not trust Lambda.
+    init(of function: LambdaFunction, _ call: Call) throws(APIError) {
+        guard let identities = try call.services.identities.current(function.arn.key.account)?.identities,
+            let role = TrustingRole(function.content.role, in: identities),
+            role.trust.lets(Self.service, "sts:AssumeRole", on: function.content.role, for: function.arn.description)
+        else { throw .roleNotForLambda }
+        (source, self.function) = (role.source, function.arn.key)
+    }
+
+    /// Credentials that end with the runner's claim, and with its key.
+    ///
+    /// - Parameter secret: Of a step: nothing else can be changed with them.
+    func session(until end: Timestamp, rotating secret: SecretARN?, _ call: Call) throws(APIError) -> NewSession {
+        var session = Session(source, name: function.name, issuedAt: call.second, expiresAt: end.millisecondsSince1970 / 1_000)
+        session.policy = secret.map(Self.policy)
+        return try NewSession(session, in: function.account.description, call)
+    }
+
+    /// It denies, for a policy of another secret could grant what it only leaves out.
+    private static func policy(rotating secret: SecretARN) -> String {
+        // Neither the actions nor an ARN have a character that JSON or policies give a meaning.
+        """
+        {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"},\
+        {"Effect":"Deny","NotAction":["\(reading.joined(separator: "\",\""))"],"NotResource":"\(secret)"}]}
+        """
+    }
+}
