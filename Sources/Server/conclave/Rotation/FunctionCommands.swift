@@ -1,0 +1,59 @@
+internal import ArgumentParser
+internal import Gateway
+internal import JSON
+internal import NIOHTTP1
+
+/// `conclave function`: the short way to what `aws lambda` and `aws iam` do.
+struct FunctionCommands: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "function", abstract: "Register the functions that rotate secrets, and run them.",
+        subcommands: [FunctionCreate.self, List.self, Delete.self, RunnerCommand.self])
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "List the functions of the account.")
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws {
+            let client = try await options.connect()
+            var views: [FunctionView] = []
+            var marker: String?
+            repeat {
+                let page = try await client.lambda(.GET, query: marker.map { "Marker=" + CredentialsFetcher.encoded($0) } ?? "").accepted()
+                views += page.list("Functions").map(FunctionView.init)
+                marker = page["NextMarker"]?.text
+            } while marker != nil
+            let table = TextTable.text(["NAME", "KIND", "ARN"], views.map { [$0.name, $0.kind, $0.arn] })
+            options.show(["functions": views], views.isEmpty ? "There is no function. 'conclave function create' makes one.\n" : table)
+        }
+    }
+
+    struct Delete: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Delete a function, and the role that 'create' made for it.")
+        @Argument(help: "Name or ARN of the function.")
+        var name: String
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws {
+            let client = try await options.connect()
+            let path = "/" + CredentialsFetcher.encoded(name)
+            let view = FunctionView(try await client.lambda(.GET, path + "/configuration").accepted())
+            try await client.lambda(.DELETE, path).accepted()
+            let role = RotationRole(function: view.name, client: client)
+            if role.has(arn: view.role) { try await role.remove() }
+            options.show(view, "Deleted \(view.arn).\n")
+        }
+    }
+}
+
+struct FunctionView: Encodable {
+    let name: String
+    let arn: String
+    let kind: String
+    let role: String
+
+    init(_ json: JSONValue) {
+        func text(_ name: String) -> String { json[name]?.text ?? "" }
+        (name, arn, role) = (text("FunctionName"), text("FunctionArn"), text("Role"))
+        kind = BuiltInFunction.allCases.first { $0.handler == text("Handler") }?.rawValue ?? text("Runtime")
+    }
+}

@@ -1,0 +1,78 @@
+internal import JSON
+
+/// Where the rotation of a secret stands, as `conclave rotation` prints it.
+struct RotationView: Encodable {
+    struct Event: Encodable {
+        let time: String
+        let kind: String
+        let step: String
+        let versionId: String
+        let detail: String
+
+        var words: String {
+            let what =
+                switch kind {
+                case "stepDone": "\(step) done"
+                case "stepFailed": "\(step) failed"
+                case "testStarted", "testSucceeded", "testFailed": "test " + kind.dropFirst("test".count).lowercased()
+                default: "rotation \(kind)"
+                }
+            return detail.isEmpty ? what : "\(what): \(detail)"
+        }
+    }
+
+    let name: String
+    let state: String
+    let function: String?
+    let schedule: String?
+    let lastRotated: String?
+    let nextTry: String?
+    let versionId: String?
+    let step: String?
+    let failures: Int
+    let runner: String?
+    let lastError: String?
+    let events: [Event]
+
+    init(_ json: JSONValue) {
+        (name, state, function) = (json["Name"]?.text ?? "", json["State"]?.text ?? "", json["RotationLambdaARN"]?.text)
+        let days = json["RotationRules"]?["AutomaticallyAfterDays"]?.integer(in: 1...Int.max)
+        schedule = json["RotationRules"]?["ScheduleExpression"]?.text ?? days.map { "rate(\($0) days)" }
+        (lastRotated, nextTry) = (json.time("LastRotatedDate"), json.time("NextTryDate"))
+        (versionId, step, runner) = (json["VersionId"]?.text, json["Step"]?.text, json["Runner"]?.text)
+        failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
+        events = json.list("Events").map { event in
+            func text(_ name: String) -> String { event[name]?.text ?? "" }
+            return Event(time: event.time("Date") ?? "", kind: text("Kind"), step: text("Step"), versionId: text("VersionId"), detail: text("Detail"))
+        }
+        lastError = events.reversed().prefix { $0.kind != "succeeded" && $0.kind != "testSucceeded" }.first { $0.kind.hasSuffix("Failed") }?.words
+    }
+
+    private var stateInWords: String {
+        let step = step ?? ""
+        return switch state {
+        case "waiting": "waiting: no runner has fetched \(step) yet"
+        case "running": "running: \(step), on the runner '\(runner ?? "")'"
+        case "failing": "failing: try \(failures) ended at \(step)"
+        case "paused": "paused: rotation was switched off at \(step); RotateSecret goes on with it"
+        case "replica": "replica: it is rotated in the region of its primary"
+        default: state
+        }
+    }
+
+    var text: String {
+        let facts = [
+            ("state", stateInWords), ("function", function), ("schedule", schedule), ("last rotated", lastRotated), ("next try", nextTry),
+            ("version", versionId), ("last error", lastError),
+        ]
+        let head = TextTable.text(["secret", name], facts.compactMap { label, value in value.map { [label, $0] } })
+        return events.isEmpty ? head : head + "\n" + TextTable.text(["TIME", "VERSION", "WHAT"], events.map { [$0.time, $0.versionId, $0.words] })
+    }
+
+    static func table(_ views: [RotationView]) -> String {
+        guard !views.isEmpty else { return "No secret is rotated. 'aws secretsmanager rotate-secret' sets that up.\n" }
+        return TextTable.text(
+            ["SECRET", "STATE", "SCHEDULE", "LAST ROTATED", "NEXT TRY"],
+            views.map { [$0.name, $0.state, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"] })
+    }
+}
