@@ -127,11 +127,11 @@ def test_random_passwords(aws):
     assert len(made["RandomPassword"]) == 40
 
 
-def test_operations_of_later_issues_are_refused(aws, secret, name):
+def test_a_function_that_is_not_there_rotates_nothing(aws, secret, name):
     function = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:f"
     aws(
         "rotate-secret", "--secret-id", name, "--rotation-lambda-arn", function, "--rotation-rules", "AutomaticallyAfterDays=30",
-        fails_with="InvalidRequestException")
+        fails_with="AccessDeniedException")
 
 
 def test_a_region_that_is_not_paired_is_refused(aws, secret, name):

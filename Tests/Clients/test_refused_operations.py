@@ -1,4 +1,4 @@
-"""Rotation and replicas in other accounts, which are not served yet: input is checked, then one clear InvalidRequestException, and nothing changes. What ends
+"""Rotation without a function, and replicas in other accounts: input is checked, then one clear refusal, and nothing changes. What ends
 them answers as AWS does for a secret that has neither (behaviour 3.13 to 3.15)."""
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ each_operation = pytest.mark.parametrize("operation", list(VALID))
 def test_it_is_refused_in_one_clear_sentence_and_nothing_changes(node, secret, operation):
     before = node.call("DescribeSecret", {"SecretId": secret["Name"]}).json
     answer = node.call(operation, {"SecretId": secret["Name"], **VALID[operation]})
-    assert_refused(answer, "InvalidRequestException")
+    assert_refused(answer, "AccessDeniedException" if operation == "RotateSecret" else "InvalidRequestException")
     assert len(answer.message) > 20 and answer.message.endswith("."), answer.message
     assert node.call("DescribeSecret", {"SecretId": secret["Name"]}).json == before
 
@@ -106,7 +106,7 @@ def test_limits_of_the_replication_operations(node, secret, operation, members):
 
 def test_boto3_sees_a_modelled_error(sm, secret):
     with pytest.raises(sm.exceptions.InvalidRequestException):
-        sm.rotate_secret(SecretId=secret["Name"], RotationLambdaARN=LAMBDA)
+        sm.rotate_secret(SecretId=secret["Name"])
     with pytest.raises(sm.exceptions.InvalidParameterException):
         sm.replicate_secret_to_regions(SecretId=secret["Name"], AddReplicaRegions=[{"Region": "eu-west-1"}])
 

@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
+from support.functions import zipped
 from support.node import Node, new_value
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.waiting import wait_for
@@ -106,6 +107,20 @@ def test_a_whole_cycle(node: Node, sm: Any, terraform: Callable[..., str], name:
         sm.describe_secret(SecretId=f"{name}/db")
     iam = node.client(service="iam")
     assert not [one for one in iam.list_users()["Users"] if one["UserName"].startswith(name)]
+
+
+@pytest.mark.timeout(600)
+def test_a_function_and_its_rotation(node: Node, sm: Any, tmp_path: Path, name: str) -> None:
+    name = name.replace("/", "-")
+    terraform = terraform_for(node, "rotation.tf", tmp_path)
+    (tmp_path / "work" / "code.zip").write_bytes(zipped({"rotate.py": "def handler(event, context): pass\n"}))
+    terraform("init")
+    terraform("apply", "-auto-approve", name=name)
+    assert sm.describe_secret(SecretId=name)["RotationLambdaARN"].endswith(f":function:{name}")
+    terraform("plan", "-detailed-exitcode", name=name)
+    terraform("destroy", "-auto-approve", name=name)
+    with pytest.raises(ClientError, match="ResourceNotFoundException"):
+        node.client(service="lambda").get_function(FunctionName=name)
 
 
 @pytest.mark.timeout(600)

@@ -1,0 +1,218 @@
+"""RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests play the runner, so they decide what happens when."""
+from __future__ import annotations
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
+
+import pytest
+
+from support.functions import STEPS, Turn, command, make_role, policy, receive, register, rotation, user_clients, wait_for_event
+from support.node import new_name, new_token, new_value
+from support.operator import refusal as sentence
+from support.refusals import refusal
+from support.stages import labels, versions
+
+UNFINISHED = "A previous rotation isn't complete. That rotation will be reattempted."
+
+
+@pytest.fixture
+def function(node):
+    return register(node)
+
+
+@pytest.fixture
+def token(sm, secret, name, function):
+    """Of a rotation that has begun."""
+    return sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})["VersionId"]
+
+
+def play(node, function, value, steps=STEPS):
+    for step in steps:
+        turn = Turn(node, function)
+        assert turn.event["Step"] == step
+        turn.work(value).end()
+
+
+def test_four_steps_and_the_labels_that_they_leave(node, sm, secret, name, function, token):
+    assert labels(sm, name) == {secret["VersionId"]: {"AWSCURRENT"}, token: {"AWSPENDING"}}
+    assert versions(sm, name)[token]["VersionStages"] == ["AWSPENDING"]
+    with refusal("ResourceNotFoundException"):
+        sm.get_secret_value(SecretId=name, VersionId=token, VersionStage="AWSPENDING")
+    assert "LastRotatedDate" not in sm.describe_secret(SecretId=name)
+
+    play(node, function, new_value())
+    assert labels(sm, name) == {secret["VersionId"]: {"AWSPREVIOUS"}, token: {"AWSCURRENT", "AWSPENDING"}}
+    for shown in (sm.describe_secret(SecretId=name), *sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"]):
+        assert (shown["RotationEnabled"], shown["RotationLambdaARN"], shown["RotationRules"]) == (True, function, {"AutomaticallyAfterDays": 30})
+        last = shown["LastRotatedDate"].astimezone(timezone.utc)
+        assert shown["NextRotationDate"] == last.replace(hour=23, minute=59, second=59, microsecond=0) + timedelta(30)
+
+    # The same request again does nothing; another one rotates with what is stored.
+    assert sm.rotate_secret(SecretId=name, ClientRequestToken=token)["VersionId"] == token and not receive(node, function)
+    second = sm.rotate_secret(SecretId=name)["VersionId"]
+    assert labels(sm, name) == {secret["VersionId"]: {"AWSPREVIOUS"}, token: {"AWSCURRENT"}, second: {"AWSPENDING"}}
+
+
+def test_a_failed_step_keeps_the_current_value_and_is_tried_again(node, sm, secret, name, function, token):
+    new = new_value()
+    play(node, function, new, STEPS[:1])
+    Turn(node, function).end(error=f"cannot set '{new}'\x1b[2J")
+    assert labels(sm, name) == {secret["VersionId"]: {"AWSCURRENT"}, token: {"AWSPENDING"}}
+    assert "setSecret failed: Error: cannot set '***' [2J" in command(node, "rotation", "show", name).stdout
+    with refusal("InvalidRequestException", UNFINISHED):
+        sm.rotate_secret(SecretId=name)
+    assert sm.rotate_secret(SecretId=name, ClientRequestToken=token)["VersionId"] == token
+    assert command(node, "rotation", "retry", name).returncode == 0
+    play(node, function, new)
+    shown = json.loads(command(node, "rotation", "show", name, "--format", "json").stdout)
+    assert (shown["state"], shown.get("last_error"), sm.get_secret_value(SecretId=name)["VersionId"]) == ("idle", None, token)
+    assert name in command(node, "rotation", "list").stdout
+    assert "No rotation of this secret is under way" in sentence(command(node, "rotation", "retry", name))
+
+
+def test_of_calls_at_once_one_begins(node, secret, name, function):
+    def rotate(_):
+        return node.call("RotateSecret", {"SecretId": name, "RotationLambdaARN": function, "ClientRequestToken": new_token()}).status
+
+    with ThreadPoolExecutor(4) as pool:
+        assert sorted(pool.map(rotate, range(4))) == [200, 400, 400, 400]
+        assert sum(len(found) for found in pool.map(lambda _: receive(node, function), range(4))) == 1
+
+
+def test_a_runner_whose_answer_was_lost_gets_the_same_again(node, function, token):
+    receipt = new_token()
+    assert receive(node, function, receipt=receipt)[0]["Id"] == receive(node, function, receipt=receipt)[0]["Id"]
+
+
+def test_a_cancelled_rotation_goes_on_under_its_old_token(node, sm, name, function, token):
+    new = new_value()
+    play(node, function, new, STEPS[:2])
+    before = labels(sm, name)
+    assert sm.cancel_rotate_secret(SecretId=name)["VersionId"] == token
+    shown = sm.describe_secret(SecretId=name)
+    assert (shown["RotationEnabled"], shown["RotationLambdaARN"], "NextRotationDate" in shown) == (False, function, False)
+    assert labels(sm, name) == before and not receive(node, function)
+    assert sm.rotate_secret(SecretId=name)["VersionId"] == token
+    play(node, function, new)
+    assert sm.get_secret_value(SecretId=name)["SecretString"] == new
+
+
+@pytest.mark.parametrize("done", [0, 1], ids=["without a value", "with one"])
+@pytest.mark.parametrize("way", ["label", "value", "command"])
+def test_ways_out_of_a_rotation(node, sm, name, function, token, way, done):
+    play(node, function, new_value(), STEPS[:done])
+    if way == "label":
+        sm.update_secret_version_stage(SecretId=name, VersionStage="AWSPENDING", RemoveFromVersionId=token)
+    elif way == "value":
+        sm.put_secret_value(SecretId=name, SecretString=new_value())
+    else:
+        assert command(node, "rotation", "abandon", name).returncode == 0
+    assert token not in labels(sm, name) and not receive(node, function)
+    assert rotation(node, name)["Events"][-1]["Kind"] == "abandoned"
+    assert sm.rotate_secret(SecretId=name)["VersionId"] != token
+
+
+def test_a_deletion_switches_rotation_off(node, sm, name, function, token):
+    turn = Turn(node, function)
+    sm.delete_secret(SecretId=name)
+    turn.end()
+    sm.restore_secret(SecretId=name)
+    assert (sm.describe_secret(SecretId=name)["RotationEnabled"], rotation(node, name)["State"], receive(node, function)) == (False, "paused", [])
+
+
+def test_a_rotation_for_later_is_tested_on_a_copy(node, sm, secret, name, value, function):
+    rules = {"ScheduleExpression": "cron(0 16 ? * SAT *)", "Duration": "3h"}
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
+    turn = Turn(node, function)
+    copy = sm.get_secret_value(SecretId=name, VersionId=turn.event["ClientRequestToken"], VersionStage="AWSPENDING")
+    assert (turn.event["Step"], turn.invocation["IsTest"], copy["SecretString"]) == ("testSecret", True, value)
+    turn.end()
+    shown = sm.describe_secret(SecretId=name)
+    assert list(versions(sm, name, IncludeDeprecated=True)) == [secret["VersionId"]] and "LastRotatedDate" not in shown
+    assert shown["RotationRules"] == {**rules, "AutomaticallyAfterDays": 7}
+    due = shown["NextRotationDate"].astimezone(timezone.utc)
+    assert f"{due:%a %H:%M:%S}" == "Sat 18:59:59" and timedelta() < due - datetime.now(timezone.utc) < timedelta(8)
+
+
+@pytest.mark.parametrize("expression", ["rate(3 hours)", "rate(30 seconds)", "cron(5 1 * * ? *)", "daily"])
+def test_what_is_no_schedule_sets_nothing(sm, secret, name, function, expression):
+    with refusal("InvalidParameterException", containing=["Invalid rotation schedule."]):
+        sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"ScheduleExpression": expression})
+    assert "RotationEnabled" not in sm.describe_secret(SecretId=name)
+
+
+# ---------------------------------------------------------------- who may
+
+
+def test_a_step_writes_its_own_secret_alone(node, sm, secret, name):
+    function = register(node, Role=make_role(node, "*"))
+    other = sm.create_secret(Name=new_name(), SecretString="other")["ARN"]
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
+    turn = Turn(node, function)
+    assert turn.client().get_secret_value(SecretId=other)["SecretString"] == "other"
+    with refusal("AccessDeniedException"):
+        turn.client().put_secret_value(SecretId=other, SecretString="x")
+    with refusal("AccessDenied", status=403):
+        turn.client(service="iam").create_user(UserName="mine")
+
+
+def test_a_rotation_token_is_for_one_version_while_its_step_runs(node, sm, name, function, token):
+    turn = Turn(node, function)
+    put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"], "RotationToken": turn.event["RotationToken"]}
+    for wrong in ({"SecretId": sm.create_secret(Name=new_name())["ARN"]}, {"ClientRequestToken": new_token()}, {"RotationToken": new_token()}):
+        with refusal("InvalidRequestException", containing=["RotationToken"]):
+            sm.put_secret_value(**{**put, **wrong})
+    sm.put_secret_value(**put)
+    turn.end()
+    with refusal("InvalidRequestException", containing=["RotationToken"]):
+        sm.put_secret_value(**put)
+
+
+def test_the_caller_must_be_allowed_to_invoke_also_the_stored_function(node, name, token):
+    with refusal("AccessDeniedException", containing=["lambda:InvokeFunction"]):
+        user_clients(node, "secretsmanager:*")().rotate_secret(SecretId=name, ClientRequestToken=token)
+    user_clients(node, "secretsmanager:RotateSecret", "lambda:InvokeFunction")().rotate_secret(SecretId=name, ClientRequestToken=token)
+
+
+def test_the_permission_of_the_function_counts_at_each_step(node, sm, name, function, token):
+    functions = node.client(service="lambda")
+    other = sm.create_secret(Name=new_name())["ARN"]
+    functions.remove_permission(FunctionName=function, StatementId="rotation")
+    functions.add_permission(FunctionName=function, StatementId="one", Action="lambda:*", Principal="secretsmanager.amazonaws.com", SourceArn=other)
+    assert not receive(node, function)
+    assert "cannot invoke" in wait_for_event(node, name, token, "stepFailed")["Detail"]
+    with refusal("AccessDeniedException", containing=["Secrets Manager cannot invoke"]):
+        sm.rotate_secret(SecretId=name, ClientRequestToken=token)
+    sm.rotate_secret(SecretId=other, RotationLambdaARN=function)
+
+
+def test_a_policy_that_changes_meanwhile_counts(node, sm, name, function, token):
+    turn = Turn(node, function)
+    denial = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:PutSecretValue", "Resource": "*"}
+    sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(denial))
+    with refusal("AccessDeniedException"):
+        turn.work(new_value())
+
+
+def test_a_role_can_be_held_to_the_secrets_of_its_function(node, sm, secret, name):
+    role = make_role(node)
+    function = register(node, Role=role)
+    condition = {"StringEquals": {"secretsmanager:resource/AllowRotationLambdaArn": function}}
+    document = policy({"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*", "Condition": condition})
+    node.client(service="iam").put_role_policy(RoleName=role.split("/")[-1], PolicyName="work", PolicyDocument=document)
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
+    turn = Turn(node, function).work(new_value())
+    with refusal("AccessDeniedException"):
+        turn.client().describe_secret(SecretId=sm.create_secret(Name=new_name())["ARN"])
+
+
+def test_a_check_names_what_is_missing_and_sets_nothing(node, sm, secret, name, function):
+    reader = register(node, Role=make_role(node, ["secretsmanager:Describe*", "secretsmanager:Get*"]))
+    assert "secretsmanager:PutSecretValue" in sentence(command(node, "rotation", "check", name, "--function", reader))
+    for error, outcome in (("no route", (1, "test failed: Error: no route\n")), (None, (0, "test succeeded\n"))):
+        with ThreadPoolExecutor(1) as pool:
+            check = pool.submit(command, node, "rotation", "check", name, "--function", function.split(":")[-1])
+            Turn(node, function).end(error)
+        assert (check.result().returncode, check.result().stdout) == outcome
+    assert "RotationEnabled" not in sm.describe_secret(SecretId=name) and labels(sm, name) == {secret["VersionId"]: {"AWSCURRENT"}}

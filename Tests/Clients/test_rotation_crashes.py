@@ -1,0 +1,92 @@
+"""Rotations while the leader is killed."""
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.cluster import Cluster
+from support.functions import STEPS, Turn, call, receive, register, rotation
+from support.node import new_token
+from support.runner import running
+from support.stages import labels
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.xdist_group("rotation-crashes")
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    made = Cluster(tmp_path_factory.mktemp("rotation"), options=["--short-schedules", "true"])
+    try:
+        yield made.start()
+    finally:
+        made.end()
+
+
+def kill_leader(cluster: Cluster) -> None:
+    """It is back when another one leads."""
+    leader = cluster.leader()
+    leader.kill()
+    wait_for(lambda: cluster.leader() is not leader, 60, "another leader", every=0.2)
+    leader.start(same_port=True)
+    cluster.wait_until_healthy()
+
+
+@pytest.mark.parametrize("when", ["before", "after"])
+@pytest.mark.parametrize("fatal", STEPS)
+def test_each_step_is_done_once_when_the_leader_is_killed(cluster: Cluster, name: str, value: str, fatal: str, when: str) -> None:
+    """Before: the step waits for a runner. After: its work is done, and the cluster has not heard of that."""
+    sm, function = cluster.client(), register(cluster.leader(), Timeout=120)
+    old = sm.create_secret(Name=name, SecretString="old")["VersionId"]
+    token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
+    for step in STEPS:
+        if (step, when) == (fatal, "before"):
+            kill_leader(cluster)
+        turn = Turn(cluster, function)
+        assert (turn.event["Step"], turn.event["ClientRequestToken"], sm.get_secret_value(SecretId=name)["VersionId"]) == (step, token, old)
+        turn.work(value)
+        if (step, when) == (fatal, "after"):
+            kill_leader(cluster)
+        assert not receive(cluster, function)
+        turn.end()
+    assert labels(sm, name) == {old: {"AWSPREVIOUS"}, token: {"AWSCURRENT", "AWSPENDING"}}
+    assert [event["Kind"] for event in rotation(cluster, name)["Events"]] == ["started", "stepDone", "stepDone", "stepDone", "succeeded"]
+
+
+@pytest.mark.timeout(900)
+def test_each_secret_is_rotated_once_a_period_across_three_leaders(cluster: Cluster, tmp_path) -> None:
+    """With 1,000 secrets under `./Tests/run --long`."""
+    count, period = (1_000, 60) if os.environ.get("CONCLAVE_LONG") else (30, 10)
+    function, names = register(cluster.leader()), [f"periodic/{number}" for number in range(count)]
+
+    def prepare(name: str) -> None:
+        assert cluster.call("CreateSecret", {"Name": name, "SecretString": "first", "ClientRequestToken": new_token()}).status == 200
+        members = {"SecretId": name, "RotationLambdaARN": function, "RotationRules": {"ScheduleExpression": f"rate({period} seconds)"}}
+        assert cluster.call("RotateSecret", {**members, "ClientRequestToken": new_token()}).status == 200
+
+    def last_periods() -> list[int]:
+        found, page = [], {"NextToken": None}
+        while "NextToken" in page:
+            page = call(cluster, "ListRotations", NextToken=page["NextToken"])
+            found += [int(one.get("LastRotatedDate", 0) // period) for one in page["Rotations"] if one["Name"].startswith("periodic/")]
+        return found
+
+    with running(cluster, tmp_path), ThreadPoolExecutor(4) as pool:
+        list(pool.map(prepare, names))
+        first = int(time.time() // period) + 1
+        for number in range(first, first + 3):
+            wait_for(lambda number=number: max(last_periods()) >= number, period + 120, "the rotations of a period to begin", every=0.5)
+            kill_leader(cluster)
+        wait_for(lambda: min(last_periods()) >= first + 2, period + 120, "the last rotations", every=0.5)
+
+    for name in names:
+        cluster.call("CancelRotateSecret", {"SecretId": name})
+        made = cluster.call("ListSecretVersionIds", {"SecretId": name, "IncludeDeprecated": True}).json["Versions"]
+        periods = [int(version["CreatedDate"] // period) for version in made[1:]]
+        assert len(periods) == len(set(periods)) > 1, (name, periods)
+        # A busy machine can take longer for an election than the short period lasts.
+        assert count < 1_000 or {first, first + 1, first + 2} <= set(periods), (name, periods)
