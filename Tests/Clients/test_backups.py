@@ -58,7 +58,7 @@ def test_whoever_leads_saves_and_any_node_opens_and_proves(tmp_path: Path) -> No
         newest = own()[-1]
         wait_for(lambda: own()[-1] > newest, 60, "the next leader's snapshots")
         # From here on the newest stays.
-        schedule(others[0], "--every", "1d", "--keep", "3")
+        assert schedule(others[0], "--every", "1d")["kept_count"] == 3
 
         # Until then it may just be replaced.
         proved = json.loads(wait_for(lambda: drill(others[1]).stdout, 30, "a restore"))
@@ -77,9 +77,11 @@ def test_whoever_leads_saves_and_any_node_opens_and_proves(tmp_path: Path) -> No
         done = conclave("operator", "snapshot", "restore", file, "--data-dir", tmp_path / "restored", "--seal-key-file", seal_key)
         assert done.returncode == 0, done.stderr
 
-        content = bytearray(file.read_bytes())
-        content[-100] ^= 1
-        file.write_bytes(content)
+        # One that was being saved when the schedule changed may be the newest by now.
+        for file in own():
+            content = bytearray(file.read_bytes())
+            content[-100] ^= 1
+            file.write_bytes(content)
         assert "altered" in refusal(drill(others[0]))
         assert {path.name for path in shared.iterdir()} == foreign | {path.name for path in own()}, "a file went or was left that should not"
     finally:

@@ -1,14 +1,13 @@
 internal import Keyring
 internal import Logging
 internal import Node
+internal import Requests
 internal import SecretStore
 
 /// Saves and proves the scheduled snapshots, where this node leads: see ``SnapshotPlan``.
 struct SnapshotKeeper: LeaderTask {
     /// Between looks at the schedule.
     private static let pause = Swift.Duration.seconds(1)
-    /// A cluster that does not take down what was done would have it done again and again.
-    private static let pauseUnheard = Swift.Duration.seconds(300)
 
     let snapshots: SharedSnapshots
     let logger: Logger
@@ -23,8 +22,12 @@ struct SnapshotKeeper: LeaderTask {
                 continue
             }
             guard let news = await perform(work, backups, at: now) else { return }
-            let mutation = Mutation(account: .nobody, at: now, keyTerm: snapshots.store.keyring.currentTerm, command: .backups(news))
-            if await log.propose([mutation]) == 0 { await rest(Self.pauseUnheard) }
+            var mutation = Mutation(account: .nobody, at: now, keyTerm: snapshots.store.keyring.currentTerm, command: .backups(news))
+            // Until the cluster takes it down, it looks due. Done again and again, new snapshots would push out all the older ones.
+            while await log.propose([mutation]) == 0, !Task.isCancelled {
+                await rest(Self.pause)
+                mutation.id = ProposalID(at: now)
+            }
             await withCheckedContinuation { seen in whenVisible { seen.resume() } }
         }
     }

@@ -14,7 +14,7 @@ extension SnapshotCommands {
         @OptionGroup var node: RunningNode
         @Option(name: .customLong("every"), help: "Time between two snapshots, like 30m, 6h or 1d.")
         var interval: String?
-        @Option(name: .customLong("keep"), help: "How many to keep; older ones are deleted. (default: 14)")
+        @Option(name: .customLong("keep"), help: "How many to keep; older ones are deleted. (default: as many as so far, or 14)")
         var keptCount: UInt32?
         @Flag(name: .customLong("off"), help: "Save none any more. Those that are there stay.")
         var isOff = false
@@ -30,7 +30,8 @@ extension SnapshotCommands {
             if let interval {
                 let seconds = try Duration.seconds(interval)
                 guard seconds <= 366 * 86_400 else { throw SettingsError(description: "'\(interval)' (--every) is longer than a year") }
-                _ = try node.ask(.backups(.schedule(intervalSeconds: UInt32(seconds), keptCount: keptCount ?? 14)))
+                let keptCount = try keptCount ?? node.ask(.backups(.status)).decoded(BackupStatus.self).keptCount ?? 14
+                _ = try node.ask(.backups(.schedule(intervalSeconds: UInt32(seconds), keptCount: keptCount)))
             }
             let answer = try node.ask(.backups(.status))
             FileHandles.print(node.format == .json ? answer.text + "\n" : try answer.decoded(BackupStatus.self).text)
