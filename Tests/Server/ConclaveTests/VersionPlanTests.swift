@@ -11,6 +11,7 @@ struct VersionPlanTests {
             labels[write.place] = Set(write.labels)
         }
         if let borrower = plan.borrower { labels[borrower].remove("AWSPREVIOUS") }
+        if let lender = plan.lender { labels[lender].insert("AWSPREVIOUS") }
         return labels
     }
 
@@ -19,7 +20,7 @@ struct VersionPlanTests {
     }
 
     @Test(arguments: [
-        [[], [], ["AWSPREVIOUS"], ["AWSCURRENT"]], [[], ["AWSCURRENT"]], [],
+        [[], [], ["AWSPREVIOUS"], ["AWSCURRENT"]], [[], ["AWSCURRENT"]], [], [[], ["AWSCURRENT", "AWSPREVIOUS"]],
         [["AWSPREVIOUS", "LAST"], ["AWSCURRENT", "GREEN", "LIVE"], ["AWSPENDING"], []],
     ])
     func everyVersionHasItsOwnLabelsAtTheEnd(labels: [[String]]) {

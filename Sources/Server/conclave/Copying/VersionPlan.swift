@@ -10,6 +10,8 @@ struct VersionPlan {
     let writes: [(place: Int, labels: [String])]
     /// The version from which AWSPREVIOUS is to be taken at the end; nil if another one has taken it.
     let borrower: Int?
+    /// The version that gets it back then: the current one, if it has both labels.
+    let lender: Int?
 
     /// - Parameter labels: Of each version, in the order in which they were written.
     init(_ labels: [[String]]) {
@@ -17,6 +19,7 @@ struct VersionPlan {
         let current = labels.indices.filter { labels[$0].contains(Self.currentLabel) }
         let others = labels.indices.filter { !unlabelled.contains($0) && !current.contains($0) }
         writes = current.map { ($0, labels[$0]) } + unlabelled.map { ($0, [Self.previousLabel]) } + others.map { ($0, labels[$0]) }
-        borrower = labels.joined().contains(Self.previousLabel) ? nil : unlabelled.last
+        lender = current.first { labels[$0].contains(Self.previousLabel) }
+        borrower = others.contains { labels[$0].contains(Self.previousLabel) } ? nil : unlabelled.last
     }
 }

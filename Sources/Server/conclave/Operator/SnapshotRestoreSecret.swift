@@ -137,7 +137,8 @@ struct SecretRestoration {
         }
         if let borrower = plan.borrower {
             let (label, id) = (StagingLabel(VersionPlan.previousLabel), versions[borrower].id)
-            try change(.updateSecretVersionStage(UpdateSecretVersionStage(secret: reference, stage: label, removeFrom: id)))
+            let lender = plan.lender.map { versions[$0].id }
+            try change(.updateSecretVersionStage(UpdateSecretVersionStage(secret: reference, stage: label, moveTo: lender, removeFrom: id)))
         }
     }
 
