@@ -471,4 +471,4 @@ def test_a_node_gives_the_agent_a_role(start, node: Node, secret, value):
     iam.update_access_key(UserName=name, AccessKeyId=key["AccessKeyId"], Status="Inactive")
     agent.signal(signal.SIGHUP)
     wait_for(lambda: "InvalidClientTokenId" in agent.ask()[1].get("message", ""), 10, "the cause")
-    assert '"old_ones_are_good":"false"' in agent.log.read_text()
+    wait_for(lambda: '"old_ones_are_good":"false"' in agent.log.read_text(), 10, "the log to say so")

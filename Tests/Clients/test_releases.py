@@ -10,7 +10,7 @@ import pytest
 from harness.network import free_ports
 from support import identities
 from support.contents import everything, plain
-from support.node import START_SECONDS, Node
+from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
 from support.release import ENTRIES, LEFT, previous, status, unpack
 from support.waiting import wait_for
@@ -85,6 +85,7 @@ def test_an_upgrade_says_which_node_it_waits_for(left: Any) -> None:
     second.secret_access_key = node.secret_access_key
     try:
         second.start(options=["--join", node.peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})
+        wait_for(lambda: [row["voter"] for row in status(executable(), node)["nodes"]] == [True, True], START_SECONDS, "node 2 to vote", every=0.2)
         assert second.stop() == 0
         done = conclave("cluster", "upgrade", "--activate", "--data-dir", node.data)
         assert done.returncode == 1 and "Node 2 does not answer" in done.stdout, done
