@@ -74,7 +74,7 @@ let package = Package(
         folder("Sources/Cluster", [
             .target(name: "PeerLinks", dependencies: ["Raft", "ByteCodec", "OpenSSL", "Telemetry", nioCore, nioPosix, nioTLS, logging], swiftSettings: strict),
             .target(
-                name: "ClusterIdentity", dependencies: ["Access", "ByteCodec", "PeerLinks", "SecretStore", "Keyring", "OpenSSL", "Raft", nioCore, nioPosix, nioTLS, logging],
+                name: "ClusterIdentity", dependencies: ["Access", "ByteCodec", "PeerLinks", "SecretStore", "Keyring", "OpenSSL", "Raft", "Telemetry", nioCore, nioPosix, nioTLS, logging],
                 swiftSettings: strict),
             .target(
                 name: "Node",

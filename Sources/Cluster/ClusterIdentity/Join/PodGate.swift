@@ -3,13 +3,21 @@ internal import Logging
 internal import OpenSSL
 internal import Raft
 internal import SecretStore
+internal import Synchronization
+internal import Telemetry
 
 /// Finds out which pod a new node is, and in whose place it comes. What is decided by the state, the state decides; see ``AdmitPod``.
-struct PodGate: Sendable {
+final class PodGate: Sendable {
     let store: SecretStore
     let logger: Logger
     /// Whether no member has heard of a node for so long that another one may take its place. Asked for an active node only.
     let isLost: @Sendable (NodeID) async -> Bool
+    /// Anybody may knock.
+    private let refusals = Mutex(RateLimiter())
+
+    init(store: SecretStore, logger: Logger, isLost: @escaping @Sendable (NodeID) async -> Bool) {
+        (self.store, self.logger, self.isLost) = (store, logger, isLost)
+    }
 
     /// - Parameters:
     ///   - node: What the new node says of itself.
@@ -50,7 +58,10 @@ struct PodGate: Sendable {
 
     /// Only the log says why.
     private func refusal(_ reason: String) -> JoinRefusal {
-        logger.warning("the token of a pod is refused", metadata: ["reason": "\(reason)"])
+        // The first words tell the kinds apart, and none of them is the token's.
+        if let suppressed = refusals.withLock({ $0.admit(String(reason.prefix(16))) }) {
+            logger.warning("the token of a pod is refused", metadata: ["reason": "\(reason)", "suppressed": "\(suppressed)"])
+        }
         return .podRefused
     }
 }
