@@ -14,6 +14,7 @@ import pytest
 from support.certificates import Authority
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
+from support.stages import versions
 
 
 def take(node: Node, *arguments: object, **environment: str) -> tuple[int, dict[str, str]]:
@@ -108,6 +109,9 @@ def test_another_cluster_as_from_aws(own_node: Node, make_node: Callable[..., No
     assert same() and here.get_secret_value(SecretId="db", VersionStage="NEXT")["SecretBinary"] == b"\0\xff"
     assert set(again().values()) == {"equal"}
 
+    assert [again("--history", *more)["db"] for more in (["--dry-run"], [], [])] == ["completed", "completed", "equal"]
+    assert same() and versions(here, "db", IncludeDeprecated=True).keys() == versions(there, "db", IncludeDeprecated=True).keys()
+
     # As if it had ended behind the first version.
     here.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
     here.create_secret(Name="db", SecretString=current["SecretString"], ClientRequestToken=current["VersionId"])
@@ -137,7 +141,10 @@ class Vault:
                 below = [name.removeprefix(top) for name in secrets if name.startswith(top)]
                 keys = sorted({name.partition("/")[0] + "/" * ("/" in name) for name in below})
                 return (200, {"data": {"keys": keys}}) if keys else (404, {"errors": []})
+            path, _, version = path.partition("?version=")
             data = secrets.get(path.removeprefix("/v1/kv/data/").replace("%20", " "))
+            # The first one was destroyed.
+            data = {"": data, "2": {"password": "older"}}.get(version)
             metadata = {"version": 3, "destroyed": False, "custom_metadata": {"owner": "ops"}}
             return (200 if data else 404), {"data": {"data": data, "metadata": metadata}}
 
@@ -187,6 +194,10 @@ def test_vault(own_node: Node, vault: Vault) -> None:
     assert own_node.client().describe_secret(SecretId="v/top")["Tags"] == [{"Key": "owner", "Value": "ops"}]
     assert take(own_node, "vault", "--mount", "kv", "--folder", "app", "--prefix", "v/", **vault.environment) == (
         0, {"v/app/db": "equal", "v/app/web/key": "equal"})
+    assert take(own_node, "vault", "--mount", "kv", "--folder", "app", "--history", **vault.environment)[0] == 0
+    found = versions(own_node.client(), "app/db", IncludeDeprecated=True)
+    assert {id[-1]: version.get("VersionStages") for id, version in found.items()} == {"2": None, "3": ["AWSCURRENT"]}
+    assert own_node.client().get_secret_value(SecretId="app/db", VersionId=min(found))["SecretString"] == '{"password":"older"}'
     _, nothing = take(own_node, "vault", "--mount", "kv", **{**vault.environment, "VAULT_TOKEN": "wrong"})
     assert "permission denied" in nothing["kv/"]
     own = {**own_node.client_environment(), **vault.environment}

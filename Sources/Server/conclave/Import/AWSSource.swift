@@ -3,18 +3,18 @@ internal import JSON
 
 /// The secrets of an account in AWS, or in another cluster.
 ///
-/// What AWS does for itself stays behind: versions without a label, which it deletes when it likes, AWSPENDING of a rotation, and tags that begin
-/// with `aws:`.
+/// What AWS does for itself stays behind: AWSPENDING of a rotation, and tags that begin with `aws:`.
 struct AWSSource: ImportSource {
     /// So few that a page fits into an answer, however long descriptions and tags are.
     private static let pageSize: Int64 = 25
 
     private var client: SecretsClient
+    private let takesHistory: Bool
     private var page: ArraySlice<JSONValue> = []
     private var pageToken: String?
     private var isLastPage = false
 
-    init(_ client: SecretsClient) { self.client = client }
+    init(_ client: SecretsClient, takesHistory: Bool) { (self.client, self.takesHistory) = (client, takesHistory) }
 
     mutating func next() async throws(AgentFailure) -> ImportItem? {
         while page.isEmpty {
@@ -42,13 +42,20 @@ struct AWSSource: ImportSource {
 
     private mutating func read(_ secret: JSONValue, id: String) async throws(AgentFailure) -> Result<ImportedSecret, Objection> {
         var imported = ImportedSecret(description: secret["Description"]?.text, tags: Self.tags(secret["Tags"]), versions: [])
-        for (version, labels) in Self.versions(secret["SecretVersionsToStages"]) {
+        var versions = Self.versions(secret["SecretVersionsToStages"])
+        if takesHistory {
+            switch try await client.versions(of: id) {
+            case .success(let all): versions += all.filter(\.labels.isEmpty).suffix(ImportedSecret.historyMax)
+            case .failure(let objection): return .failure(objection)
+            }
+        }
+        for (version, labels) in versions {
             let answer = try await client.call("GetSecretValue") { json in
                 json.member("SecretId", id)
                 json.member("VersionId", version)
             }
             guard answer.status == 200, let value = answer.value else { return .failure(Objection("cannot be read there: \(answer.refusal)")) }
-            imported.versions.append(.init(id: version, labels: labels, value: value))
+            imported[keyPath: labels.isEmpty ? \.history : \.versions].append(.init(id: version, labels: labels, value: value))
         }
         return .success(imported)
     }

@@ -58,6 +58,8 @@ struct ImportCommands: AsyncParsableCommand {
         var fromProfile: String
         @Option(help: "PEM file of the authorities to trust there. (default: those of the system)")
         var fromCaBundle: String?
+        @Flag(help: "Also take versions without a label: the newest 50.")
+        var history = false
         @OptionGroup var target: Target
 
         func run() async throws {
@@ -66,7 +68,7 @@ struct ImportCommands: AsyncParsableCommand {
             let identity = try AgentIdentity(AgentSource(flags: ["profile": fromProfile], variable: Variables.text))
             guard let credentials = try identity.userCredentials() else { throw SettingsError(description: "'\(fromProfile)' has no key") }
             let connection = SteadyConnection(endpoint: endpoint, authoritiesFile: fromCaBundle)
-            try await target.take(AWSSource(SecretsClient(connection, region: region, credentials: credentials)))
+            try await target.take(AWSSource(SecretsClient(connection, region: region, credentials: credentials), takesHistory: history))
         }
     }
 
@@ -85,6 +87,8 @@ struct ImportCommands: AsyncParsableCommand {
         var mount = "secret"
         @Option(help: "Take only what is in this folder of the engine.")
         var folder = ""
+        @Flag(help: "Also take the versions before the current one: the newest 50.")
+        var history = false
         @Option(help: "What the names in the cluster begin with, like prod/.")
         var prefix = ""
         @OptionGroup var target: Target
@@ -102,7 +106,7 @@ struct ImportCommands: AsyncParsableCommand {
             try await target.take(
                 VaultSource(
                     connection, token: try Self.token(), namespace: fromNamespace ?? Variables.text("VAULT_NAMESPACE"), mount: Self.path(mount),
-                    folder: Self.path(folder), prefix: prefix))
+                    folder: Self.path(folder), prefix: prefix, takesHistory: history))
         }
 
         private static func token() throws -> String {

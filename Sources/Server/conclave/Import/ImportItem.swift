@@ -11,6 +11,11 @@ struct ImportedSecret {
     var tags: [(key: String, value: String)] = []
     /// Each has a label.
     var versions: [Version]
+    /// Those without one, the oldest first. Each has an id.
+    var history: [Version] = []
+
+    /// A secret has 100 versions at most, and drops none on its first day: room stays for new ones.
+    static let historyMax = 50
 }
 
 /// What a source has under one name: a secret, or the reason why it is none.

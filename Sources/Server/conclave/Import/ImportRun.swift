@@ -10,8 +10,8 @@ struct ImportRun {
     /// Characters of a text, or bytes (Secrets Manager quotas).
     private static let valueCountMax = 65_536
 
-    private var cluster: SecretsClient
-    private let isDryRun: Bool
+    var cluster: SecretsClient
+    let isDryRun: Bool
     private let overwrites: Bool
 
     init(into cluster: SecretsClient, isDryRun: Bool, overwrites: Bool) {
@@ -40,7 +40,7 @@ struct ImportRun {
             throw Objection("has a tag that is too long: a key has up to 128 characters, and a value up to 256")
         }
         guard secret.tags.count <= 50 else { throw Objection("has \(secret.tags.count) tags, and a secret can have 50") }
-        for version in secret.versions {
+        for version in secret.versions + secret.history {
             guard version.value.count > 0 else { throw Objection("is empty, and the value of a secret has at least one character") }
             guard version.value.count <= valueCountMax else {
                 throw Objection("is too long: the value of a secret has at most \(valueCountMax) characters, or bytes if it is binary")
@@ -61,7 +61,9 @@ struct ImportRun {
                 name: name, result: .different,
                 reason: "has another value in the cluster (\(different.joined(separator: ", "))); --overwrite replaces it")
         }
-        if !isNew, missing.isEmpty, different.isEmpty { return ImportReport.Entry(name: name, result: .equal) }
+        if !isNew, missing.isEmpty, different.isEmpty {
+            return ImportReport.Entry(name: name, result: try await placeHistory(of: secret, name) ? .completed : .equal)
+        }
         if !isDryRun {
             if isNew { try await create(secret, name) }
             // A new current version moves AWS's labels, so the others have to be put in their places, too.
@@ -71,6 +73,7 @@ struct ImportRun {
             for write in VersionPlan(versions.map { isAll ? $0.labels : $0.labels.filter(changed.contains) }).writes {
                 try await self.write(versions[write.place], write.labels, name)
             }
+            _ = try await placeHistory(of: secret, name)
         }
         return ImportReport.Entry(name: name, result: isNew ? .created : different.isEmpty ? .completed : .overwritten)
     }
@@ -117,7 +120,7 @@ struct ImportRun {
         }.require()
     }
 
-    private mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
+    mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
         // A version that is there already takes no label by a write, and another value may have its id: then a new one takes them.
         for id in [version.id ?? Self.newID(), Self.newID()] {
             let answer = try await cluster.call("PutSecretValue") { json in
@@ -145,7 +148,7 @@ struct ImportRun {
 
 extension SecretsAnswer {
     /// - Throws: ``Objection`` with the cluster's own words unless it did what it was asked.
-    fileprivate func require() throws(Objection) {
+    func require() throws(Objection) {
         guard status == 200 else { throw Objection("is refused by the cluster: \(refusal)") }
     }
 

@@ -1,22 +1,24 @@
 internal import JSON
 internal import OpenSSL
 
-/// The secrets of a KV engine, version 2, of HashiCorp Vault or OpenBao: their current versions, each as the JSON of its keys and values.
+/// The secrets of a KV engine, version 2, of HashiCorp Vault or OpenBao: each version as the JSON of its keys and values.
 struct VaultSource: ImportSource {
     private var connection: SteadyConnection
     private let headers: [(name: String, value: String)]
     private let mount: String
     private let prefix: String
+    private let takesHistory: Bool
     /// What is still to be looked at; folders end with a slash, and the topmost is empty.
     private var paths: [String]
 
     /// - Parameters:
     ///   - folder: Where to begin.
     ///   - prefix: What the names of the secrets begin with.
-    init(_ connection: SteadyConnection, token: String, namespace: String?, mount: String, folder: String, prefix: String) {
+    init(_ connection: SteadyConnection, token: String, namespace: String?, mount: String, folder: String, prefix: String, takesHistory: Bool) {
         self.connection = connection
         self.mount = Self.encoded(mount)
         self.prefix = prefix
+        self.takesHistory = takesHistory
         var headers: [(name: String, value: String)] = [
             ("host", connection.endpoint.hostHeader), ("x-vault-request", "true"), ("x-vault-token", token),
         ]
@@ -54,10 +56,30 @@ struct VaultSource: ImportSource {
         }
         var tags: [(key: String, value: String)] = []
         if case .object(let own)? = data["metadata"]?["custom_metadata"] { tags = own.map { ($0.name, $0.value.secretText ?? "") } }
-        return JSONSecrets.value(value).map { value in
-            ImportedSecret(tags: tags, versions: [.init(labels: [VersionPlan.currentLabel], value: value)])
+        let number = takesHistory ? data["metadata"]?["version"]?.integer(in: 1...Int.max) : nil
+        return try await history(of: path, before: number ?? 1).flatMap { history in
+            JSONSecrets.value(value).map { value in
+                ImportedSecret(tags: tags, versions: [.init(id: number.map(Self.id), labels: [VersionPlan.currentLabel], value: value)], history: history)
+            }
         }
     }
+
+    private mutating func history(of path: String, before current: Int) async throws(AgentFailure) -> Result<[ImportedSecret.Version], Objection> {
+        var versions: [ImportedSecret.Version] = []
+        for number in (1..<current).suffix(ImportedSecret.historyMax) {
+            let (status, members) = try await ask("data/\(Self.encoded(path))?version=\(number)")
+            // It was deleted, destroyed, or dropped for its age.
+            if status == 404 { continue }
+            guard status == 200, case .success(let value)? = members?["data"]?["data"].map(JSONSecrets.value) else {
+                return .failure(Objection("has a version \(number) that cannot be read there: \(Self.refusal(status, members))"))
+            }
+            versions.append(.init(id: Self.id(number), labels: [], value: value))
+        }
+        return .success(versions)
+    }
+
+    /// The id of a version has at least 32 characters.
+    private static func id(_ number: Int) -> String { "imported-from-vault-kv-version-\(number)" }
 
     private mutating func ask(_ path: String) async throws(AgentFailure) -> (status: Int, members: JSONValue?) {
         let (uri, headers, url) = ("/v1/\(mount)/\(path)", self.headers, connection.endpoint.url)
