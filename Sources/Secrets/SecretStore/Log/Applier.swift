@@ -206,11 +206,14 @@ package final class Applier: Sendable {
 
     /// Waits for entries; see `WorkQueue.takeAll`.
     fileprivate func take(waiting milliseconds: Int?) -> (elements: [Work], isClosed: Bool) { queue.takeAll(waiting: milliseconds) }
-    fileprivate func didApply(_ index: UInt64, touching secret: SecretKey?, _ others: [SecretKey] = []) {
-        visibility.applied(index, touching: secret, others)
+    /// - Parameter mutation: What was applied there, if readers do not see it yet.
+    fileprivate func didApply(_ index: UInt64, _ mutation: Mutation? = nil) {
+        // In this order: who sees that rights have changed must wait for the new ones, or would remember the old ones as new.
+        visibility.applied(index, touching: mutation?.touchedSecret, mutation?.command.deliveredSecrets ?? [])
+        if mutation != nil { rightsChanged(at: index, by: mutation) }
         appliedIndexStorage.store(index, ordering: .sequentiallyConsistent)
     }
-    /// Tells those who remember rights which are old. Call it before ``didApply(_:touching:_:)``, after which nobody may go by them.
+    /// Tells those who remember rights which are old. Call it before ``didApply(_:_:)``, after which nobody may go by them.
     ///
     /// - Parameter mutation: Nil for an image, which may change everything.
     fileprivate func rightsChanged(at index: UInt64, by mutation: Mutation?) {
@@ -312,13 +315,12 @@ private struct ApplyLoop: ~Copyable {
         }
         guard isUncommitted else { return }
         if case .mutation(let mutation) = entry.content, let outcome {
-            owner.rightsChanged(at: entry.index, by: mutation)
-            owner.didApply(entry.index, touching: mutation.touchedSecret, mutation.command.deliveredSecrets)
+            owner.didApply(entry.index, mutation)
             if mutation.command.changesKeys { try commit() }
             answer(.success(outcome))
             owner.tell(mutation, outcome)
         } else {
-            owner.didApply(entry.index, touching: nil)
+            owner.didApply(entry.index)
         }
     }
 
@@ -329,7 +331,7 @@ private struct ApplyLoop: ~Copyable {
         lastCommitted = summary.head.header.position.appliedIndex
         owner.setRemovableIndex(lastCommitted)
         owner.rightsChanged(at: lastCommitted, by: nil)
-        owner.didApply(lastCommitted, touching: nil)
+        owner.didApply(lastCommitted)
         owner.didCommit()
         image.completion(summary)
     }
@@ -445,7 +447,7 @@ private struct ApplyLoop: ~Copyable {
         for entry in uncommitted where entry.index > owner.appliedIndex {
             if case .mutation(let mutation) = entry.content { owner.rightsChanged(at: entry.index, by: mutation) }
         }
-        if let last = uncommitted.last { owner.didApply(last.index, touching: nil) }
+        if let last = uncommitted.last { owner.didApply(last.index) }
         didCommit()
         if owner.setStalled(false) { logger.notice("the disk has room again: the state is written") }
     }
