@@ -231,6 +231,13 @@ def test_nobody_who_reads_is_no_success(own_node):
     assert done.returncode != 0 and b"No space left" in done.stderr
 
 
+def test_no_snapshot_takes_the_place_of_a_key(own_node):
+    for file in (own_node.data / "seal.key", own_node.data / "keyring", own_node.data / "identity"):
+        inode = file.stat().st_ino
+        assert "name another file" in refusal(conclave("operator", "snapshot", "save", file, "--data-dir", own_node.data))
+        assert file.stat().st_ino == inode
+
+
 def test_a_link_stays_and_what_it_leads_to_is_replaced(own_node, tmp_path):
     (tmp_path / "disk").mkdir()
     target, link = tmp_path / "disk" / "backup", tmp_path / "latest"

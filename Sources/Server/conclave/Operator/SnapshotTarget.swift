@@ -1,4 +1,5 @@
 internal import Glibc
+internal import Keyring
 
 /// Where a snapshot goes.
 enum SnapshotTarget: Equatable {
@@ -29,6 +30,8 @@ enum SnapshotTarget: Equatable {
             return
         }
         switch status.st_mode & S_IFMT {
+        case S_IFREG where Self.holdsKeys(name):
+            throw SettingsError(description: "'\(name)' looks like a seal key or another file that a node cannot do without; name another file")
         case S_IFREG: self = .file(Self.resolve(name) ?? name)
         case S_IFDIR: throw SettingsError(description: "'\(name)' is a directory; name a file in it")
         default:
@@ -36,6 +39,16 @@ enum SnapshotTarget: Equatable {
             guard descriptor >= 0 else { throw SettingsError(description: "cannot open '\(name)': \(String(cString: strerror(errno)))") }
             self = .stream(descriptor)
         }
+    }
+
+    /// One slip of the hand must not cost every secret.
+    private static func holdsKeys(_ path: String) -> Bool {
+        if (try? FileSeal(keyFile: path)) != nil { return true }
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return false }
+        defer { close(descriptor) }
+        var start = [UInt8](repeating: 0, count: 17)
+        return read(descriptor, &start, start.count) > 0 && ["conclave-keyring", "conclave-identity"].contains { start.starts(with: $0.utf8) }
     }
 
     /// The path behind all symbolic links; nil, with `errno`, if there is nothing.
