@@ -36,6 +36,9 @@ struct Check: ParsableCommand {
     /// What a start reads before it changes anything.
     private static func check(_ settings: ServeSettings) throws {
         if let files = settings.certificateFiles { _ = try NodeCertificate.load(certificate: files.certificate, key: files.key) }
+        guard settings.port == 0 || (settings.host, settings.port) != (settings.peerHost, settings.peerPort) else {
+            throw SettingsError(description: "listen and peer-listen are the same address; give each a port of its own")
+        }
         let directory = DataDirectory(path: settings.dataDirectory)
         guard directory.holdsNode || settings.joinAddresses.isEmpty else {
             _ = try NodeJoin.pass(settings)
