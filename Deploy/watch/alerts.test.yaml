@@ -198,3 +198,16 @@ tests:
       - {series: 'conclave_snapshot_interval_seconds{instance="a"}', values: 0x200}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3h}
+
+  - name: a rotation fails for a moment, and then until its window has closed
+    interval: 1m
+    input_series:
+      - {series: 'conclave_rotations_failing{instance="a"}', values: 1x5 0x20 1x60}
+      - {series: 'conclave_rotations_overdue{instance="a"}', values: 0x50 1x35}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 70m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ConclaveRotationFails", alertstate="firing", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="ConclaveRotationOverdue", alertstate="firing", severity="warning"}', value: 1}

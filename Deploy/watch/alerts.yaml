@@ -160,6 +160,22 @@ groups:
           summary: No scheduled snapshot could be restored for {{ $value | humanizeDuration }}.
           runbook: docs/troubleshooting.md#conclavesnapshotunproved
 
+      - alert: ConclaveRotationFails
+        expr: max by (cluster) (conclave_rotations_failing) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The rotation of {{ $value }} secrets fails.
+          runbook: docs/troubleshooting.md#conclaverotationfails
+
+      - alert: ConclaveRotationOverdue
+        expr: max by (cluster) (conclave_rotations_overdue) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The rotation of {{ $value }} secrets is overdue.
+          runbook: docs/troubleshooting.md#conclaverotationoverdue
+
       - alert: ConclaveMixedVersions
         expr: count by (cluster) (group by (cluster, version) (conclave_build_info)) > 1
         for: 1d
