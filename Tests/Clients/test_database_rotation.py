@@ -17,6 +17,7 @@ import pytest
 from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
 
 from support.databases import SERVERS, Database, Login, serving
+from support.functions import command, wait_for_event, zipped
 from support.node import REPOSITORY, Node, executable, new_name, new_value
 from support.relay import relay
 from support.runner import running
@@ -68,11 +69,11 @@ class Secret:
         if database.kind == "mysql":
             database.sql("GRANT UPDATE ON mysql.* TO keeper WITH GRANT OPTION")
         archive = self.node.directory / f"{self.name}.zip"
-        subprocess.run([sys.executable, "-m", "zipfile", "-c", archive, source], check=True)
-        return ["--zip", str(archive)]
+        archive.write_bytes(zipped({source.name: source.read_bytes()}))
+        return ["--zip-file", str(archive), "--handler", "lambda_function.lambda_handler"]
 
     def command(self, *words: str, check: bool = True) -> str:
-        done = subprocess.run([executable(), *words], env=self.node.client_environment(), capture_output=True, text=True, timeout=SECONDS)
+        done = command(self.node, *words)
         assert not check or done.returncode == 0, done.stderr
         return done.stdout if check else done.stdout + done.stderr
 
@@ -86,15 +87,12 @@ class Secret:
         return self.command("rotation", "check", self.name, "--function", self.name, check=False)
 
     def begin(self) -> None:
-        self._rotated = self._last_rotated()
-        self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=self.function, RotationRules={"AutomaticallyAfterDays": 30})
-
-    def _last_rotated(self) -> object:
-        return self.client.describe_secret(SecretId=self.name).get("LastRotatedDate")
+        rules = {"AutomaticallyAfterDays": 30}
+        self._version = self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=self.function, RotationRules=rules)["VersionId"]
 
     def finish(self) -> Login:
         try:
-            wait_for(lambda: self._last_rotated() != self._rotated, SECONDS, "the rotation", every=0.05)
+            wait_for_event(self.node, self.name, self._version, "succeeded", seconds=SECONDS)
         except AssertionError as error:
             raise AssertionError(self.show()) from error
         return self.read()
@@ -104,7 +102,8 @@ class Secret:
         return self.finish()
 
     def wait_for_failure(self, step: str, words: str) -> None:
-        wait_for(lambda: re.search(f"{step}.*{words}", self.show()), SECONDS, f"{step} to say '{words}'", every=0.2)
+        wait_for_event(self.node, self.name, self._version, "stepFailed", seconds=SECONDS)
+        assert re.search(f"{step}.*{words}", self.show())
 
     def retry(self) -> Login:
         # The cluster may have come first.
@@ -181,14 +180,13 @@ def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: D
 @BOTH
 def test_a_wrong_password_changes_nothing_until_it_is_put_right(conclave: Node, database: Database, users: str) -> None:
     secret = Secret(conclave, database, users)
-    # Twice, so that AWSPREVIOUS is of no help.
-    for _ in range(2):
-        secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(secret.first.but(password=new_value())))
+    changed = secret.first.but(password=new_value())
+    database.set_password(changed)
     assert "Login failed" in secret.check()
     secret.begin()
     secret.wait_for_failure("setSecret", "Login failed")
-    assert database.accepts(secret.first) and not database.accepts(secret.read("AWSPENDING"))
-    secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(secret.first))
+    assert secret.read() == secret.first and database.accepts(changed) and not database.accepts(secret.read("AWSPENDING"))
+    database.set_password(secret.first)
     rotated = secret.retry()
     assert rotated != secret.first and database.accepts(rotated)
 

@@ -7,7 +7,6 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-import zipfile
 from pathlib import Path
 from typing import Callable
 
@@ -15,6 +14,7 @@ import pytest
 
 from machine import ENVIRONMENT, Machine, run
 from support.databases import Database, MariaDB, PostgreSQL, serving
+from support.functions import zipped
 from support.node import REGION, Node, executable
 from support.waiting import wait_for
 from test_build import unpack_image
@@ -27,24 +27,21 @@ def use(database: Database, environment: dict, folder: Path) -> None:
         return run(sys.executable, "-m", "awscli", "secretsmanager", *words, env=environment, typed=typed).stdout
 
     def conclave(*words: object, check: bool = True) -> str:
-        return run(executable(), *words, env=environment, check=check).stdout.strip()
+        done = subprocess.run([executable(), *map(str, words)], env=environment, capture_output=True, text=True)
+        assert not check or done.returncode == 0, done.stderr
+        return done.stdout.strip() if check else done.stdout + done.stderr
 
     login = database.new_user()
     aws("create-secret", "--name=app", "--secret-string=file:///dev/stdin", typed=json.dumps(login))
-    conclave("function", "create", "app", f"--kind={database.kind}-single-user", "--secret=app")
+    function = conclave("function", "create", "app", f"--kind={database.kind}-single-user", "--secret=app")
     assert "TLS, verified" in conclave("rotation", "check", "app", "--function=app")
-    account = json.loads(aws("describe-secret", "--secret-id=app"))["ARN"].split(":")[4]
-    function = f"arn:aws:lambda:{REGION}:{account}:function:app"
     aws("rotate-secret", "--secret-id=app", f"--rotation-lambda-arn={function}", "--rotation-rules=AutomaticallyAfterDays=30")
     wait_for(lambda: "LastRotatedDate" in aws("describe-secret", "--secret-id=app"), 60, "the rotation")
     assert not database.accepts(login)
 
-    program = zipfile.ZipInfo("bootstrap")
-    program.external_attr = 0o100755 << 16
-    with zipfile.ZipFile(folder / "program.zip", "w") as archive:
-        archive.writestr(program, "#!/bin/sh\nexit 42\n")
-    conclave("function", "create", "program", "--zip", folder / "program.zip", "--runtime=provided.al2023", "--secret=app")
-    assert "status 42" in conclave("function", "invoke", "program", check=False)
+    (folder / "program.zip").write_bytes(zipped({"bootstrap": "#!/bin/sh\nexit 42\n"}))
+    conclave("function", "create", "program", "--zip-file", folder / "program.zip", "--secret=app")
+    assert "status 42" in conclave("rotation", "check", "app", "--function=program", check=False)
 
 
 def test_a_node_needs_nothing_of_the_runners(files: Path, package: Path) -> None:

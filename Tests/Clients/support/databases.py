@@ -86,6 +86,9 @@ class Database(ABC):
         self.add(login)
         return login
 
+    def set_password(self, login: Login) -> None:
+        self.sql(f"ALTER USER {login['username']} {'PASSWORD' if self.kind == 'postgresql' else 'IDENTIFIED BY'} '{login['password']}'")
+
     def sql(self, *statements: str, login: dict | None = None) -> list:
         """The rows of the last one."""
         with closing(self.connect(login)) as connection:
