@@ -25,6 +25,12 @@ package struct ChangeIdentities: Equatable, Sendable {
         self.basis = basis
         self.rows = rows
     }
+
+    /// The first byte of the keys of rows that tell when something was last used.
+    private static let lastUseKind: UInt8 = 8
+
+    /// Whether the row of that key is the same in all regions that share the account. Each notes its own uses.
+    package static func isShared(_ key: [UInt8]) -> Bool { key.first != lastUseKind }
 }
 
 /// What somebody knew when deciding who may do what in an account. It does not hold any more when the account has another revision: the

@@ -21,7 +21,13 @@ extension Transition {
 
     mutating func changeIdentities(_ change: ChangeIdentities, in txn: inout WriteTransaction) throws -> Outcome {
         try check(change.basis, in: txn)
-        for row in change.rows {
+        if change.rows.contains(where: { ChangeIdentities.isShared($0.key) }) { try checkAccountIsOwn(in: txn) }
+        try write(change.rows, in: &txn)
+        return .done
+    }
+
+    mutating func write(_ rows: [ChangeIdentities.Row], in txn: inout WriteTransaction) throws {
+        for row in rows {
             let key = StateKeys.identity(account: mutation.account, row.key)
             if let content = row.content {
                 try seal(tables.identities, key: key.span.bytes, plaintext: content.span.bytes, in: &txn)
@@ -30,7 +36,6 @@ extension Transition {
             }
         }
         try accountChanged(in: &txn)
-        return .done
     }
 
     /// Gives the account its next revision: whoever decides by an earlier one decides again.

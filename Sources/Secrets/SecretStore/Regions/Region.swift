@@ -43,11 +43,13 @@ package struct RegionRecord: Equatable, Sendable {
     /// Whether what it has to hear of waits.
     package var isPaused = false
     /// The session in which it may deliver here; 0 before the first.
-    var session: UInt64 = 0
+    package var session: UInt64 = 0
     /// What this cluster remembers of its deliveries goes by this number. A new one after a restore, which forgets some.
     var history: UInt64 = 0
     /// Its own such number, as this cluster last heard it: what was delivered there since is still there.
     package var theirHistory: UInt64 = 0
+    /// When this cluster last took over from it.
+    package var promotion: Promotion?
 }
 
 extension RegionRecord {
@@ -63,6 +65,7 @@ extension RegionRecord {
         writer.write(session)
         writer.write(history)
         writer.write(theirHistory)
+        writer.write(optional: promotion) { $0.write($1) }
         return writer
     }
 
@@ -71,7 +74,8 @@ extension RegionRecord {
             try reader.expect(Self.format)
             return RegionRecord(
                 region: try reader.region(), given: try reader.givenEndpoints(), members: try reader.regionMembers(), isPaused: try reader.flag(),
-                session: try reader.number(), history: try reader.number(), theirHistory: try reader.number())
+                session: try reader.number(), history: try reader.number(), theirHistory: try reader.number(),
+                promotion: try reader.optional { reader throws(DecodingFailure) in try reader.promotion() })
         }
     }
 }

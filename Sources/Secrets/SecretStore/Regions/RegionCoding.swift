@@ -20,6 +20,8 @@ private enum RegionCommandTag: UInt8 {
     case takeOver = 14
     case rejoin = 15
     case setMembers = 16
+    case beginPromotion = 17
+    case accounts = 18
 }
 
 extension ByteWriter {
@@ -51,6 +53,13 @@ extension ByteWriter {
         case .remove(let region):
             write(RegionCommandTag.remove)
             write(region)
+        case .beginPromotion(let region, let number):
+            write(RegionCommandTag.beginPromotion)
+            write(region)
+            write(number)
+        case .accounts(let command):
+            write(RegionCommandTag.accounts)
+            write(command)
         case .createSecret(let members, let request):
             write(RegionCommandTag.createSecret)
             write(members)
@@ -97,11 +106,15 @@ extension ByteWriter {
     }
 
     private mutating func write(_ request: ReplicaRequest) {
-        write(list: request.places) {
+        write(request.places)
+        write(request.isForced)
+    }
+
+    mutating func write(_ places: [ReplicaRequest.Place]) {
+        write(list: places) {
             $0.write($1.region)
             $0.write(optional: $1.kmsKeyID) { $0.write($1) }
         }
-        write(request.isForced)
     }
 }
 
@@ -118,6 +131,8 @@ extension ByteReader {
         case .setEndpoints: return .setEndpoints(try endpoints(), region: try regionName())
         case .setMembers: return .setMembers(try regionMembers(), region: try regionName())
         case .remove: return .remove(region: try regionName())
+        case .beginPromotion: return .beginPromotion(from: try regionName(), number: try number())
+        case .accounts: return .accounts(try accountsCommand())
         case .createSecret: return .createSecret(try createSecret(), try replicaRequest())
         case .addReplicas: return .addReplicas(try reference(), try replicaRequest())
         case .removeReplicas: return .removeReplicas(try reference(), regions: try regionNames())
@@ -142,15 +157,21 @@ extension ByteReader {
         }
     }
 
-    private mutating func regionNames() throws(DecodingFailure) -> [String] {
+    mutating func regionNames() throws(DecodingFailure) -> [String] {
         try list(max: Limits.regionsPerRequestMax) { reader throws(DecodingFailure) in try reader.regionName() }
     }
 
     private mutating func replicaRequest() throws(DecodingFailure) -> ReplicaRequest {
-        let places = try list(max: Limits.regionsPerRequestMax) { reader throws(DecodingFailure) in
+        ReplicaRequest(try places(max: Limits.regionsPerRequestMax), isForced: try flag())
+    }
+
+    /// The replicas of a secret but one.
+    mutating func siblings() throws(DecodingFailure) -> [ReplicaRequest.Place] { try places(max: Limits.replicasPerSecretMax - 1) }
+
+    private mutating func places(max: Int) throws(DecodingFailure) -> [ReplicaRequest.Place] {
+        try list(max: max) { reader throws(DecodingFailure) in
             ReplicaRequest.Place(region: try reader.regionName(), kmsKeyID: try reader.optionalText(max: Limits.kmsKeyIDBytesMax))
         }
-        return ReplicaRequest(places, isForced: try flag())
     }
 }
 
@@ -169,6 +190,7 @@ private enum RegionFailureTag: UInt8 {
     case isPrimary = 11
     case hasReplicas = 12
     case tooManyReplicas = 13
+    case homeIs = 14
 }
 
 extension ByteWriter {
@@ -179,6 +201,9 @@ extension ByteWriter {
             write(region)
         case .regionTaken(let region):
             write(RegionFailureTag.regionTaken.rawValue)
+            write(region)
+        case .homeIs(let region):
+            write(RegionFailureTag.homeIs.rawValue)
             write(region)
         case .hasReplicas(let arn, let regions):
             write(RegionFailureTag.hasReplicas.rawValue)
@@ -204,6 +229,7 @@ extension ByteReader {
         switch tag {
         case .regionNotFound: return .regionNotFound(try regionName())
         case .regionTaken: return .regionTaken(try regionName())
+        case .homeIs: return .homeIs(try regionName())
         case .hasReplicas: return .hasReplicas(try arn(), regions: try regionNames())
         case .ownRegion: return .ownRegion
         case .tokenUnknown: return .tokenUnknown

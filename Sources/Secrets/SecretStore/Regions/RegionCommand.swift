@@ -16,6 +16,9 @@ package enum RegionCommand: Equatable, Sendable {
     case setMembers(RegionMembers, region: String)
     /// Secrets have no replicas there any more. What is a replica here stays one, read-only, until it is promoted.
     case remove(region: String)
+    /// The region is lost. Puts that on record, and moves the home of the accounts here if it was there. A ``takeOver(_:)`` of each secret follows.
+    case beginPromotion(from: String, number: UInt32)
+    case accounts(AccountsCommand)
 
     // MARK: Secrets
 
@@ -28,7 +31,7 @@ package enum RegionCommand: Equatable, Sendable {
     case promote(SecretReference)
     /// The same, because the region of its primary is lost. When that is back, it is read-only there.
     case takeOver(SecretReference)
-    /// Secrets that a region has taken over are to be replicas of those there.
+    /// Secrets and accounts that a region has taken over are to follow those there.
     case rejoin(region: String)
 
     // MARK: Deliveries
@@ -89,6 +92,8 @@ package enum RegionFailure: Error, Hashable, Sendable {
     case tooManyTokens
     /// The session in which this was delivered is over.
     case sessionEnded
+    /// That region is home to the accounts.
+    case homeIs(String)
 
     // MARK: Secrets
 

@@ -23,6 +23,10 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     package struct Content: Sendable {
         var request: UInt64
         var claim: SecretReplication.Claim
+        /// ``Rank/promotion`` of the primary.
+        var promotion: UInt32 = 0
+        /// Its other replicas.
+        var siblings: [ReplicaRequest.Place] = []
         var kmsKeyID: String?
         var description: String?
         var type: String?
@@ -78,8 +82,9 @@ extension SecretCopy {
             case .stored(let content):
                 .stored(
                     SecretCopy<New>.Content(
-                        request: content.request, claim: content.claim, kmsKeyID: content.kmsKeyID, description: content.description,
-                        type: content.type, tags: content.tags, policy: content.policy, versions: try map(content.versions)))
+                        request: content.request, claim: content.claim, promotion: content.promotion, siblings: content.siblings,
+                        kmsKeyID: content.kmsKeyID, description: content.description, type: content.type, tags: content.tags, policy: content.policy,
+                        versions: try map(content.versions)))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
             case .detached(let request): .detached(request: request)
@@ -110,6 +115,8 @@ extension ByteWriter {
             write(CopyTag.stored.rawValue)
             write(content.request)
             write(content.claim.rawValue)
+            write(content.promotion)
+            write(content.siblings)
             write(optional: content.kmsKeyID) { $0.write($1) }
             write(optional: content.description) { $0.write($1) }
             write(optional: content.type) { $0.write($1) }
@@ -148,7 +155,8 @@ extension ByteReader {
         case .stored:
             change = .stored(
                 SecretCopy<Value>.Content(
-                    request: try number(), claim: try claim(), kmsKeyID: try optionalText(max: Limits.kmsKeyIDBytesMax),
+                    request: try number(), claim: try claim(), promotion: try number(), siblings: try siblings(),
+                    kmsKeyID: try optionalText(max: Limits.kmsKeyIDBytesMax),
                     description: try optionalText(max: Limits.descriptionBytesMax), type: try optionalText(max: Limits.typeBytesMax),
                     tags: try optional { reader throws(DecodingFailure) in
                         try reader.list(max: Limits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }

@@ -4,12 +4,14 @@ import ByteCodec
 package enum SecretReplication: Equatable, Sendable {
     /// The primary, with its replicas in the order in which they were asked for.
     ///
-    /// - `former`: What it was a replica of before it was promoted.
+    /// - `former`: What it was a replica of before it was promoted; with the number of that promotion, if it took over.
     case primary([Replica], former: Origin?)
     /// Read-only: it follows its primary.
     case replica(Origin)
     /// A former primary, whose replica there has taken over while this region was lost. Read-only as it was, until its operator decides.
-    case superseded(by: Replica)
+    ///
+    /// - `promotion`: The number of that promotion, or a lower one until it is told.
+    case superseded(by: Replica, promotion: UInt32)
 
     /// One region that a secret is replicated to, as its primary knows it.
     package struct Replica: Equatable, Sendable {
@@ -33,7 +35,7 @@ package enum SecretReplication: Equatable, Sendable {
         case none = 0
         /// The replica takes its place.
         case replace = 1
-        /// It was the primary, which this one has taken over from.
+        /// It was the primary, which this one has taken over from, or another replica of that.
         case succeed = 2
     }
 
@@ -48,6 +50,21 @@ package enum SecretReplication: Equatable, Sendable {
         package var region: String
         /// ``Replica/request`` there.
         var request: UInt64
+        /// See ``Rank``.
+        var promotion: UInt32 = 0
+        /// Its other replicas: they follow the one that takes over.
+        var siblings: [ReplicaRequest.Place] = []
+
+        var rank: Rank { Rank(promotion: promotion, region: region) }
+    }
+
+    /// ``Rank/promotion`` of the primary, wherever that is.
+    var promotion: UInt32 {
+        switch self {
+        case .primary(_, let former): former?.promotion ?? 0
+        case .replica(let origin): origin.promotion
+        case .superseded(_, let promotion): promotion
+        }
     }
 
     /// Where the primary is; nil for the primary itself. Whatever has one elsewhere is read-only.
@@ -55,13 +72,13 @@ package enum SecretReplication: Equatable, Sendable {
         switch self {
         case .primary: nil
         case .replica(let origin): origin.region
-        case .superseded(let replica): replica.region
+        case .superseded(let replica, _): replica.region
         }
     }
 
     /// The replica that has taken over from a former primary.
     var successor: Replica? {
-        guard case .superseded(let replica) = self else { return nil }
+        guard case .superseded(let replica, _) = self else { return nil }
         return replica
     }
 
@@ -102,9 +119,10 @@ extension SecretReplication {
         case .replica(let origin):
             writer.write(UInt8(0))
             writer.write(origin)
-        case .superseded(let replica):
+        case .superseded(let replica, let promotion):
             writer.write(UInt8(2))
             writer.write(replica)
+            writer.write(promotion)
         }
     }
 }
@@ -158,6 +176,8 @@ extension ByteWriter {
     fileprivate mutating func write(_ origin: SecretReplication.Origin) {
         write(origin.region)
         write(origin.request)
+        write(origin.promotion)
+        write(origin.siblings)
     }
 
     mutating func write(_ result: DeliveryResult) { write(result.rawValue) }
@@ -170,7 +190,7 @@ extension ByteReader {
         case 1:
             let replicas = try list(max: Limits.replicasPerSecretMax) { reader throws(DecodingFailure) in try reader.replica() }
             return .primary(replicas, former: try optional { reader throws(DecodingFailure) in try reader.origin() })
-        case 2: return .superseded(by: try replica())
+        case 2: return .superseded(by: try replica(), promotion: try number())
         default: throw .unknownValue
         }
     }
@@ -197,7 +217,7 @@ extension ByteReader {
     }
 
     private mutating func origin() throws(DecodingFailure) -> SecretReplication.Origin {
-        SecretReplication.Origin(region: try regionName(), request: try number())
+        SecretReplication.Origin(region: try regionName(), request: try number(), promotion: try number(), siblings: try siblings())
     }
 
     mutating func deliveryResult() throws(DecodingFailure) -> DeliveryResult {

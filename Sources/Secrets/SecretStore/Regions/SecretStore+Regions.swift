@@ -48,15 +48,24 @@ extension SecretStore {
         }
     }
 
-    /// The secrets here whose primary is in that region.
-    package func replicas(of region: String) throws -> [(account: AccountID, secret: SecretReference)] {
+    /// What there is to take over from a region.
+    package func promotionPlan(from region: String) throws -> PromotionPlan {
         try environment.read { txn in
-            var replicas: [(account: AccountID, secret: SecretReference)] = []
+            let (paired, home) = (try regions(in: txn), try accountsHome(in: txn))
+            var plan = PromotionPlan(movesHome: home?.region == region && region != scope.region)
+            var highest = paired.reduce(home?.promotion ?? 0) { max($0, $1.promotion?.number ?? 0) }
+            var others = Set(plan.movesHome ? home?.followers ?? [] : [])
             try forEachReplication(in: txn) { row in
+                highest = max(highest, row.replication.promotion)
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
-                replicas.append((row.key.account, SecretReference(name: row.key.name, suffix: row.suffix)))
+                plan.replicas.append((row.key.account, SecretReference(name: row.key.name, suffix: row.suffix)))
+                others.formUnion(origin.siblings.map(\.region))
             }
-            return replicas
+            others.remove(scope.region)
+            plan.number = Rank(promotion: highest, region: region).next
+            plan.followers = others.intersection(paired.map(\.region.name)).sorted()
+            plan.unpaired = others.subtracting(plan.followers).sorted()
+            return plan
         }
     }
 
@@ -65,7 +74,8 @@ extension SecretStore {
         try environment.read { txn in
             var secrets: [(account: AccountID, secret: SecretReference, lost: [VersionID])] = []
             try forEachReplication(in: txn) { row in
-                guard let successor = row.replication.successor, successor.region == region, let record = try record(row.key, in: txn) else { return }
+                guard let successor = row.replication.successor, successor.region == region, var record = try record(row.key, in: txn) else { return }
+                try loadVersions(into: &record, in: txn)
                 let lost = record.versions.filter { $0.valueNumber > successor.valuesThrough ?? 0 }.map(\.id)
                 secrets.append((row.key.account, record.reference, lost))
             }
@@ -102,7 +112,7 @@ extension SecretStore {
         }
     }
 
-    private func regionRows(
+    func regionRows(
         prefix: ShortBytes, in txn: borrowing some Transaction & ~Copyable
     ) throws -> [(key: [UInt8], plaintext: [UInt8])] {
         var rows: [(key: [UInt8], plaintext: [UInt8])] = []
@@ -161,13 +171,17 @@ extension SecretStore {
         case .detached(let request): return whole(.detached(request: request))
         case .wanted: return whole(.wanted)
         case .changed:
-            guard let record = try record(row.key, in: txn), record.number == number,
-                let replica = try replication(of: number, in: txn)?.replicas.first(where: { $0.region == region })
+            guard let record = try record(row.key, in: txn), record.number == number, let replication = try replication(of: number, in: txn),
+                let replica = replication.replicas.first(where: { $0.region == region })
             else { throw StoreError.corrupted(table: tables.deliveries.name) }
             let policy = try open(tables.policies, key: StateKeys.number(number).span.bytes, in: txn)
             var content = SecretCopy<EncryptedValue>.Content(
                 request: replica.request, claim: replica.claim, kmsKeyID: replica.kmsKeyID, description: record.description, type: record.type,
                 tags: record.tags, policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: [])
+            content.promotion = replication.promotion
+            for other in replication.replicas where other.region != region {
+                content.siblings.append(ReplicaRequest.Place(region: other.region, kmsKeyID: other.kmsKeyID))
+            }
             content.versions = try record.versions.map { version in
                 SecretCopy.Version(
                     id: version.id, kind: version.kind, createdAt: version.createdAt, labels: version.labels,
@@ -227,7 +241,8 @@ extension SecretCopy<EncryptedValue>.Change {
         case .stored(let content):
             let tags = content.tags?.reduce(0) { $0 + $1.key.rawValue.utf8.count + $1.value.utf8.count + 4 } ?? 0
             let texts = [content.kmsKeyID, content.description, content.type, content.policy].reduce(0) { $0 + ($1?.utf8.count ?? 0) }
-            return tags + texts + content.versions.reduce(0) { $0 + $1.byteCount }
+            let siblings = content.siblings.reduce(0) { $0 + $1.region.utf8.count + ($1.kmsKeyID?.utf8.count ?? 0) + 4 }
+            return tags + texts + siblings + content.versions.reduce(0) { $0 + $1.byteCount }
         case .values(let versions): return versions.reduce(0) { $0 + $1.byteCount }
         case .removed, .detached, .wanted: return 0
         }

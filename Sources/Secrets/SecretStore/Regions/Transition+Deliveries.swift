@@ -7,7 +7,7 @@ extension Transition {
     mutating func receive(
         _ copies: [SecretCopy<ReplicaValue>], from name: String, session: UInt64, in txn: inout WriteTransaction
     ) throws -> Outcome {
-        guard try region(name, in: txn).session == session, session != 0 else { throw RegionFailure.sessionEnded.asFailure }
+        try check(session: session, of: name, in: txn)
         return .deliveries(try copies.map { copy in try receive(copy, from: name, in: &txn) })
     }
 
@@ -57,18 +57,24 @@ extension Transition {
         _ content: SecretCopy<ReplicaValue>.Content, of region: String, _ found: SecretRecord, _ replication: inout SecretReplication?,
         in txn: inout WriteTransaction
     ) throws -> DeliveryResult? {
-        let replica = replication?.replicas.first { $0.region == region }
-        let hasTakenOver = replica?.claim == .succeed
-        if case .primary(_, former: SecretReplication.Origin(region: region, request: content.request))? = replication {
-            return hasTakenOver ? .takenOver : .detached
+        let theirs = Rank(promotion: content.promotion, region: region)
+        if case .superseded(var successor, let promotion)? = replication {
+            if content.claim == .succeed, theirs > Rank(promotion: promotion, region: successor.region) {
+                successor.region = region
+                try move(found, to: .superseded(by: successor, promotion: content.promotion), in: &txn)
+            }
+            return successor.region == region && content.claim != .replace ? .superseded : nil
         }
-        guard let replica else { return replication?.successor?.region == region && content.claim != .replace ? .superseded : nil }
-        if content.claim == .succeed {
-            // It had followed this one before: it is the newer primary.
-            try yield(found, to: replica, in: &txn)
+        guard case .primary(let replicas, let former)? = replication else { return nil }
+        let replica = replicas.first { $0.region == region }
+        let hasTakenOver = replica?.claim == .succeed
+        if former?.region == region, former?.request == content.request { return hasTakenOver ? .takenOver : .detached }
+        // Only a region that was given a replica can take over.
+        if let replica, content.claim == .succeed || hasTakenOver {
+            guard theirs > Rank(promotion: former?.promotion ?? 0, region: store.scope.region) else { return .takenOver }
+            try yield(found, to: replica, promotion: content.promotion, in: &txn)
             return .superseded
         }
-        if hasTakenOver { return .takenOver }
         try forgetReplica(of: found, in: region, &replication, in: &txn)
         return nil
     }
@@ -90,10 +96,12 @@ extension Transition {
         _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String, _ found: SecretRecord?,
         _ replication: SecretReplication?, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
-        let origin = SecretReplication.Origin(region: region, request: content.request)
+        let origin = SecretReplication.Origin(region: region, request: content.request, promotion: content.promotion, siblings: content.siblings)
         // The same secret, whose primary was in a third region: this one has taken over from that.
         var hasMoved = false
-        if case .replica(let known)? = replication { hasMoved = known.region != region && found?.suffix == suffix && content.claim == .replace }
+        if case .replica(let known)? = replication, known.region != region, found?.suffix == suffix {
+            hasMoved = content.claim == .succeed ? origin.rank > known.rank : content.claim == .replace && origin.promotion >= known.promotion
+        }
         let isReplica = hasMoved || replication?.isReplica(of: region) == true || replication?.successor?.region == region
         if found != nil, !isReplica {
             // One that other regions follow, or that follows another, gives way to none.

@@ -14,6 +14,8 @@ extension Transition {
         case .setEndpoints(let endpoints, let region): try change(region, in: &txn) { $0.region.endpoints = endpoints }
         case .setMembers(let members, let region): try change(region, in: &txn) { if members.isNewer(than: $0.members) { $0.members = members } }
         case .remove(let region): try remove(region: region, in: &txn)
+        case .beginPromotion(let region, let number): try beginPromotion(from: region, number: number, in: &txn)
+        case .accounts(let command): try execute(command, in: &txn)
         case .createSecret(let command, let request): try createSecret(command, with: request, in: &txn)
         case .addReplicas(let secret, let request): try addReplicas(of: secret, request, in: &txn)
         case .removeReplicas(let secret, let regions): try removeReplicas(of: secret, in: regions, in: &txn)
@@ -93,10 +95,25 @@ extension Transition {
         }
         for key in try deliveryKeys(to: name, in: txn) { try delete(tables.deliveries, key: key.span.bytes, in: &txn) }
         try delete(tables.regions, key: StateKeys.region(name).span.bytes, in: &txn)
+        try stopSharingAccounts(with: name, in: &txn)
+        return .done
+    }
+
+    private mutating func beginPromotion(from name: String, number: UInt32, in txn: inout WriteTransaction) throws -> Outcome {
+        let promotion = Promotion(number: number, at: mutation.at)
+        _ = try change(name, in: &txn) { $0.promotion = promotion }
+        try takeOverAccounts(from: name, promotion: number, in: &txn)
         return .done
     }
 
     // MARK: Sessions
+
+    func check(session: UInt64, of name: String, in txn: borrowing WriteTransaction) throws {
+        guard try region(name, in: txn).session == session, session != 0 else { throw RegionFailure.sessionEnded.asFailure }
+    }
+
+    /// What the region has learned of this cluster in its session holds no more: it begins another, and asks again.
+    mutating func endSession(of name: String, in txn: inout WriteTransaction) throws { _ = try change(name, in: &txn) { $0.session = 0 } }
 
     private mutating func beginSession(from name: String, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try region(name, in: txn)

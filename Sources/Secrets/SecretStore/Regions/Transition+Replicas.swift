@@ -38,8 +38,9 @@ extension Transition {
             if request.isForced { replica.claim = .replace } else if replica.claim != .succeed { replica.claim = .none }
             (replica.kmsKeyID, replica.status) = (place.kmsKeyID?.nonEmpty, .inProgress)
             if let known { replicas[known] = replica } else { replicas.append(replica) }
-            try tell(place.region, .changed, of: record.number, record.key, record.suffix, in: &txn)
         }
+        // Each replica knows where the others are.
+        try tell(replicas, of: record, in: &txn)
         try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)
     }
 
@@ -52,6 +53,7 @@ extension Transition {
             try tell(replica.region, .removed, of: record.number, record.key, record.suffix, in: &txn)
         }
         replicas.removeAll { regions.contains($0.region) }
+        try tell(replicas, of: record, in: &txn)
         try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)
         return .secret(arn(record))
     }
@@ -63,17 +65,23 @@ extension Transition {
         switch try store.replication(of: record.number, in: txn) {
         case nil: throw RegionFailure.notReplica.asFailure
         case .primary(let replicas, _)?: throw (replicas.isEmpty ? RegionFailure.notReplica : .isPrimary).asFailure
-        case .superseded(let successor)?:
+        case .superseded(let successor, _)?:
             guard try store.region(successor.region, in: txn) != nil else { break }
             try tell(successor.region, .detached(request: 0), of: record.number, record.key, record.suffix, in: &txn)
+        case .replica(let origin)? where takingOver && origin.request != 0:
+            let number = max(origin.rank.next, try store.region(origin.region, in: txn)?.promotion?.number ?? 0)
+            former = SecretReplication.Origin(region: origin.region, request: origin.request, promotion: number)
+            for place in [ReplicaRequest.Place(region: origin.region)] + origin.siblings {
+                guard try store.region(place.region, in: txn) != nil, !replicas.contains(where: { $0.region == place.region }) else { continue }
+                replicas.append(
+                    SecretReplication.Replica(region: place.region, kmsKeyID: place.kmsKeyID, claim: .succeed, request: index, status: .inProgress))
+            }
+            try tell(replicas, of: record, in: &txn)
         case .replica(let origin)?:
-            former = origin
+            former = SecretReplication.Origin(region: origin.region, request: origin.request)
             // A region that is not known any more has nobody who could be told.
             guard try store.region(origin.region, in: txn) != nil else { break }
-            let takesOver = takingOver && origin.request != 0
-            if takesOver { replicas = [SecretReplication.Replica(region: origin.region, claim: .succeed, request: index, status: .inProgress)] }
-            let kind = takesOver ? DeliveryRow.Kind.changed : .detached(request: origin.request)
-            try tell(origin.region, kind, of: record.number, record.key, record.suffix, in: &txn)
+            try tell(origin.region, .detached(request: origin.request), of: record.number, record.key, record.suffix, in: &txn)
         }
         try move(record, to: .primary(replicas, former: former), in: &txn)
         return .secret(arn(record))
@@ -89,20 +97,22 @@ extension Transition {
     }
 
     /// A replica has taken over while this region was lost. What is here stays as it is, read-only, until the operator decides.
-    mutating func yield(_ record: SecretRecord, to successor: SecretReplication.Replica, in txn: inout WriteTransaction) throws {
+    mutating func yield(_ record: SecretRecord, to successor: SecretReplication.Replica, promotion: UInt32, in txn: inout WriteTransaction) throws {
         for replica in try store.replication(of: record.number, in: txn)?.replicas ?? [] {
             try delete(tables.deliveries, key: StateKeys.delivery(to: replica.region, secret: record.number).span.bytes, in: &txn)
         }
-        try move(record, to: .superseded(by: successor), in: &txn)
+        try move(record, to: .superseded(by: successor, promotion: promotion), in: &txn)
     }
 
     mutating func rejoin(_ region: String, in txn: inout WriteTransaction) throws -> Outcome {
         _ = try self.region(region, in: txn)
         for row in try replicationRows(in: txn, where: { $0.successor?.region == region }) {
             // Of no request yet: it follows once it is sent.
-            try save(.replica(SecretReplication.Origin(region: region, request: 0)), of: row.number, row.key, row.suffix, in: &txn)
+            let origin = SecretReplication.Origin(region: region, request: 0, promotion: row.replication.promotion)
+            try save(.replica(origin), of: row.number, row.key, row.suffix, in: &txn)
             try tell(region, .wanted, of: row.number, row.key, row.suffix, in: &txn)
         }
+        try rejoinAccounts(region, in: &txn)
         return .done
     }
 
@@ -111,6 +121,10 @@ extension Transition {
     /// Leaves word for the regions that have a replica. Whoever changes a secret has looked at where else it is.
     mutating func tellReplicas(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         guard let replicas = record.replication?.replicas else { return }
+        try tell(replicas, of: record, in: &txn)
+    }
+
+    private mutating func tell(_ replicas: [SecretReplication.Replica], of record: SecretRecord, in txn: inout WriteTransaction) throws {
         for replica in replicas { try tell(replica.region, .changed, of: record.number, record.key, record.suffix, in: &txn) }
     }
 
@@ -151,7 +165,9 @@ extension Transition {
             let place = replicas.firstIndex(where: { $0.region == region && $0.request == settlement.request })
         else { return }
         let old = replicas
-        if settlement.result == .takenOver, let record = try find(row.key, in: txn) { return try yield(record, to: replicas[place], in: &txn) }
+        if settlement.result == .takenOver, let record = try find(row.key, in: txn) {
+            return try yield(record, to: replicas[place], promotion: former?.promotion ?? 0, in: &txn)
+        }
         if settlement.result == .detached {
             replicas.remove(at: place)
             try delete(tables.deliveries, key: key.span.bytes, in: &txn)

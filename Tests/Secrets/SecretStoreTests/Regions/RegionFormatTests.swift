@@ -12,6 +12,10 @@ struct RegionFormatTests {
     private static let given = GivenEndpoints(theirs: [.of("a:1")], ours: [.of("b:2")])
     private static let members = RegionMembers(active: [NodeID(1), NodeID(3)], removedAt: StoreFixture.start)
     private static let request = ReplicaRequest([.init(region: "r", kmsKeyID: "k"), .init(region: "s")], isForced: true)
+    private static let home = AccountsHome(region: "r", promotion: 2, followers: ["s"])
+    private static let part = AccountPart(
+        isFirst: true, isLast: false, rows: [.init(key: [2, 1], content: [3]), .init(key: [2, 2], content: nil)],
+        rootKeys: [PutAccessKey(id: "A", wrappedSecret: [4], isActive: true)])
     private static let secret = CreateSecret(secret: .of("n"), version: .of("v1", "x", in: "n"))
 
     private static func copy(_ change: SecretCopy<ReplicaValue>.Change) -> SecretCopy<ReplicaValue> {
@@ -40,11 +44,14 @@ struct RegionFormatTests {
                 copy(
                     .stored(
                         .init(
-                            request: 9, claim: .replace, kmsKeyID: "k", description: "d", type: "t", tags: [SecretTag(key: TagKey("a"), value: "b")],
+                            request: 9, claim: .replace, promotion: 2, siblings: request.places, kmsKeyID: "k", description: "d", type: "t",
+                            tags: [SecretTag(key: TagKey("a"), value: "b")],
                             policy: "{}", versions: versions))), copy(.values(versions)), copy(.removed), copy(.detached(request: 9)), copy(.wanted),
             ]),
         .settle(region: "r", [settlement(isWhole: true, valuesThrough: 4, .done), settlement(isWhole: false, valuesThrough: nil, .detached)]),
-        .takeOver(.of("n")), .rejoin(region: "r"),
+        .takeOver(.of("n")), .rejoin(region: "r"), .beginPromotion(from: "r", number: 2),
+        .accounts(.share(with: "r")), .accounts(.follow("r")), .accounts(.replace), .accounts(.leave), .accounts(.announce(home, session: 8)),
+        .accounts(.store(part, from: "r", session: 8)),
         // The same with nothing given.
         .pair(region, token: nil), .pair(region, token: nil, given: given), .pair(region, token: nil, given: GivenEndpoints()),
         .deliver(
@@ -64,7 +71,7 @@ struct RegionFormatTests {
         [.session(1, history: 2), .deliveries([.done, .nameTaken, .keyNotFound, .noAccount, .incomplete, .detached, .superseded, .takenOver])]
         + [
             .regionNotFound("r"), .ownRegion, .regionTaken("r"), .tokenUnknown, .tokenExpired, .tokenUsed, .tooManyTokens, .sessionEnded, .isReplica,
-            .notReplica, .isPrimary, .hasReplicas(SecretReference.of("n").arn, regions: ["r"]), .tooManyReplicas,
+            .notReplica, .isPrimary, .hasReplicas(SecretReference.of("n").arn, regions: ["r"]), .tooManyReplicas, .homeIs("r"),
         ].map { .failed(.region($0)) }
 
     @Test("commands and outcomes come back as they were, and their bytes never change")
@@ -74,15 +81,18 @@ struct RegionFormatTests {
             #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         }
         for outcome in Self.outcomes { #expect(try Outcome(decoding: outcome.encode().span.bytes) == outcome) }
-        #expect(Self.mark(Self.commands.map { CodecTests.mutation(.region($0)).encode() }) == "d9ff10eda1e3")
-        #expect(Self.mark(Self.outcomes.map { $0.encode() }) == "5d6c7042aaa6")
+        #expect(Self.mark(Self.commands.map { CodecTests.mutation(.region($0)).encode() }) == "1a2f88e9fd9e")
+        #expect(Self.mark(Self.outcomes.map { $0.encode() }) == "165f84dbcca1")
     }
 
     @Test("so do rows")
     func rows() throws {
         let record = RegionRecord(
-            region: Self.region, given: Self.given, members: Self.members, isPaused: true, session: 1, history: 2, theirHistory: 3)
+            region: Self.region, given: Self.given, members: Self.members, isPaused: true, session: 1, history: 2, theirHistory: 3,
+            promotion: Promotion(number: 2, at: StoreFixture.start))
         #expect(try RegionRecord(decoding: record.encode().span.bytes) == record)
+        #expect(Self.home.encode() == [1, 1, 114, 0, 0, 0, 2, 1, 1, 115, 0])
+        #expect(try AccountsHome(decoding: Self.home.encode().span.bytes) == Self.home)
         let tokens = [nil, "c"].map { RegionTokenRecord(key: .of("t"), expiresAt: StoreFixture.start, clusterID: $0) }
         for token in tokens { #expect(try RegionTokenRecord(decoding: token.encode().span.bytes) == token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
@@ -90,18 +100,21 @@ struct RegionFormatTests {
             DeliveryRow(position: 1, since: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix, kind: kind)
         }
         for row in deliveries { #expect(try DeliveryRow(decoding: row.encode().span.bytes) == row) }
-        let origin = SecretReplication.Origin(region: "r", request: 5)
+        let origin = SecretReplication.Origin(region: "r", request: 5, promotion: 2, siblings: Self.request.places)
         let statuses: [SecretReplication.Status] = [.inProgress, .inSync, .failed(.nameTaken)]
         let replicas = statuses.map { status in
             SecretReplication.Replica(region: "r", kmsKeyID: "k", claim: .replace, request: 6, valuesThrough: 7, status: status)
         }
-        let rows = [SecretReplication.primary(replicas, former: origin), .primary([], former: nil), .replica(origin), .superseded(by: replicas[0])]
-            .map { replication in
-                ReplicationRow(key: key, suffix: SecretReference.of("n").suffix, replication: replication)
-            }
+        let rows = [
+            SecretReplication.primary(replicas, former: origin), .primary([], former: nil), .replica(origin),
+            .superseded(by: replicas[0], promotion: 2),
+        ]
+        .map { replication in
+            ReplicationRow(key: key, suffix: SecretReference.of("n").suffix, replication: replication)
+        }
         for row in rows { #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row) }
         #expect(
-            Self.mark([record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() } + rows.map { $0.encode() }) == "405a3a9c56b0")
+            Self.mark([record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() } + rows.map { $0.encode() }) == "6660286c35a6")
     }
 
     @Test("what no record can have is refused when it arrives", arguments: 0..<3)

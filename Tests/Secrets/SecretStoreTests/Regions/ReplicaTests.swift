@@ -367,29 +367,4 @@ struct ReplicaTests {
         let released = try #require(try home.fixture.record("s"))
         #expect(released.replication == .primary([], former: nil) && released.changedAt > superseded.changedAt)
     }
-
-    @Test("a third region follows the new primary once that replicates there by force")
-    func takeoverOfThree() throws {
-        let third = try Place("ap-south-1")
-        for place in [home, away] { try place.pair(with: third) }
-        let toThird = ReplicaRequest([.init(region: third.region)])
-        try home.create("s", "one", replicas: ReplicaRequest(toAway.places + toThird.places))
-        for place in [away, third] { try Delivery.all(from: home, to: place) }
-        _ = try away.apply(.takeOver(.of("s")))
-        try away.apply(.addReplicas(.of("s"), toThird))
-        try Delivery.all(from: away, to: third)
-        #expect(try away.status("s", in: third.region) == .failed(.nameTaken) && third.replication("s")?.primaryRegion == home.region)
-
-        let before = try #require(try third.fixture.record("s"))
-        try away.apply(.addReplicas(.of("s"), ReplicaRequest(toThird.places, isForced: true)))
-        try Delivery.all(from: away, to: third)
-        let after = try #require(try third.fixture.record("s"))
-        #expect(after.replication?.primaryRegion == away.region && after.changedAt > before.changedAt)
-        // The lost region is back, and changes nothing there.
-        _ = try home.fixture.put("s", "v2", value: "late")
-        try Delivery.all(from: home, to: third)
-        _ = try away.fixture.put("s", "v3", value: "three")
-        try Delivery.all(from: away, to: third)
-        #expect(try third.content("s") == away.content("s") && away.status("s", in: third.region) == .inSync)
-    }
 }

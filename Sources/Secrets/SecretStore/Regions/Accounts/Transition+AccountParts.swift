@@ -1,0 +1,47 @@
+import ByteCodec
+import LMDB
+
+/// What the home region sends of the mutation's account.
+extension Transition {
+    mutating func receive(_ part: AccountPart, in txn: inout WriteTransaction) throws -> DeliveryResult {
+        let account = mutation.account
+        if part.isFirst { try deleteRegionRows(StateKeys.stagedRows, in: &txn) }
+        if try store.tie(of: account, in: txn) != .follows {
+            let tie: AccountTie = try hasIdentities(in: txn) ? .contested : .follows
+            try save(tie, of: account, in: &txn)
+            guard tie == .follows else { return .nameTaken }
+        }
+        if try store.accessRevision(of: account, in: txn) == nil { _ = try createAccount(in: &txn) }
+        for key in part.rootKeys { try receive(key, in: &txn) }
+        guard part.isLast else {
+            for row in part.rows { try seal(tables.regions, key: StateKeys.stagedRow(of: account, row.key).span.bytes, in: &txn) { $0.write(row) } }
+            return .done
+        }
+        let staged = try store.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map { _, row in
+            try store.decode(tables.regions) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() } }
+        }
+        try deleteRegionRows(StateKeys.stagedRows, in: &txn)
+        try write(staged + part.rows, in: &txn)
+        return .done
+    }
+
+    /// Root keys are added and deactivated, and nothing else: those that this region's operator holds go on working, and none comes back to life.
+    private mutating func receive(_ key: PutAccessKey, in txn: inout WriteTransaction) throws {
+        var key = key
+        if let known = try store.accessKey(key.id, in: txn) {
+            guard known.account == mutation.account, known.isActive, !key.isActive else { return }
+            key.wrappedSecret = known.wrappedSecret
+        }
+        _ = try putAccessKey(key, in: &txn)
+    }
+
+    private func hasIdentities(in txn: borrowing WriteTransaction) throws -> Bool {
+        let prefix = StateKeys.account(mutation.account)
+        var isFound = false
+        try tables.identities.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, _ in
+            isFound = ChangeIdentities.isShared(key.withUnsafeBytes { [UInt8]($0.dropFirst(prefix.count)) })
+            return isFound ? .stop : .continue
+        }
+        return isFound
+    }
+}
