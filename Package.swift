@@ -87,6 +87,7 @@ let package = Package(
                 name: "Regions",
                 dependencies: [
                     "Raft", "Requests", "ByteCodec", "Secrets", "SecretStore", "PeerLinks", "ClusterIdentity", "Keyring", "OpenSSL", nioCore, nioPosix, nioTLS, logging,
+                    "Identities",
                 ],
                 swiftSettings: strict),
         ]),

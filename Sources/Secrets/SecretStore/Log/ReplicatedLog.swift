@@ -107,7 +107,7 @@ extension Mutation {
     /// Whether it may give its account another revision: see ``AccessBasis``.
     var changesAccount: Bool {
         switch command {
-        case .createAccount, .putAccessKey, .changeIdentities: true
+        case .createAccount, .putAccessKey, .changeIdentities, .region(.accounts(.store)): true
         default: level < .fifth && command.changesAccess
         }
     }
@@ -119,6 +119,7 @@ extension RegionCommand {
         case .createSecret(let command, _): command.secret.name
         case .addReplicas(let secret, _), .removeReplicas(let secret, _), .promote(let secret), .takeOver(let secret): secret.name
         case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .remove, .rejoin, .beginSession, .changeHistory, .deliver, .settle: nil
+        case .beginPromotion, .accounts: nil
         }
     }
 }
@@ -134,7 +135,7 @@ extension Command {
     /// new key works at once, and one that was taken away does not.
     var changesKeys: Bool {
         switch self {
-        case .putAccessKey, .changeIdentities: true
+        case .putAccessKey, .changeIdentities, .region(.accounts(.store)): true
         case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .tagResource, .untagResource,
             .putResourcePolicy, .deleteResourcePolicy, .recordAccess, .purgeDeletedSecret, .createAccount, .cluster, .region, .migrate, .backups, .pods:
             false
@@ -152,7 +153,7 @@ extension Command {
     var changesAccess: Bool {
         switch self {
         case .tagResource, .untagResource, .putResourcePolicy, .deleteResourcePolicy, .createAccount, .putAccessKey, .changeIdentities, .region(.deliver),
-            .region(.promote), .region(.takeOver):
+            .region(.promote), .region(.takeOver), .region(.accounts(.store)):
             true
         case .updateSecret(let change): change.type != nil
         // Then another region has the primary from now on.

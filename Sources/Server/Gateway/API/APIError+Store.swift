@@ -59,6 +59,7 @@ extension APIError {
                 APIError(.invalidParameter, "Operation not permitted on a primary secret. Call must be made in replica secret's region.")
             case .hasReplicas(let arn, let regions):
                 APIError(.invalidParameter, "You can't delete secret \(arn) that still has replica regions [\(regions.joined(separator: ", "))].")
+            case .homeIs(let region): .accountIsReadOnly(home: region)
             case .tooManyReplicas: APIError(.limitExceeded, "You've exceeded the number of regions that a secret can be replicated to.")
             // Commands of the operator and of other regions, which no API call makes.
             case .ownRegion, .regionTaken, .tokenUnknown, .tokenExpired, .tokenUsed, .tooManyTokens, .sessionEnded: .internalFailure
