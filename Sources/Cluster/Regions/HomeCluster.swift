@@ -69,8 +69,10 @@ package struct HomeCluster: Sendable {
     }
 
     /// The same; returns when queries here see the change.
-    func change(_ command: RegionCommand, through log: (any ReplicatedLog)? = nil) async throws(ProposalFailure) -> Outcome {
-        let outcome = try await propose(command, through: log)
+    func change(
+        _ command: RegionCommand, in account: AccountID = .nobody, through log: (any ReplicatedLog)? = nil
+    ) async throws(ProposalFailure) -> Outcome {
+        let outcome = try await propose(command, in: account, through: log)
         await becomeVisible()
         return outcome
     }
@@ -81,7 +83,7 @@ package struct HomeCluster: Sendable {
         await becomeVisible()
     }
 
-    private func becomeVisible() async {
+    func becomeVisible() async {
         await withCheckedContinuation { continuation in secrets.applier.whenEverythingIsVisible { continuation.resume() } }
     }
 }

@@ -16,7 +16,7 @@ package struct RegionDesk: Sendable {
 
     private static let promotionsAtOnce = 256
 
-    private let home: HomeCluster
+    let home: HomeCluster
     private let group: any EventLoopGroup
 
     package init(_ home: HomeCluster, group: any EventLoopGroup) {
@@ -87,19 +87,30 @@ package struct RegionDesk: Sendable {
 
     // MARK: A region is lost
 
-    /// How many secrets here have their primary in that region.
-    package func replicaCount(of region: String) async throws -> Int {
+    package func promotionPlan(from region: String) async throws -> PromotionPlan {
+        try checkName(region)
         try await home.catchUp()
-        return try home.store.replicas(of: region).count
+        let plan = try home.store.promotionPlan(from: region)
+        // Replicas outlive the pairing.
+        if plan.replicas.isEmpty, try home.store.region(region) == nil {
+            try check(.failed(.region(.regionNotFound(region))), "there is nothing to take over")
+        }
+        return plan
     }
 
-    /// Makes each of them a secret of its own, which takes changes and follows nobody. May be repeated where it was interrupted.
+    /// Takes over the secrets whose primary is in that region, and the accounts if it is their home. May be repeated where it was interrupted.
     ///
-    /// - Returns: How many there were.
-    package func promoteReplicas(of region: String) async throws -> Int {
-        try await home.catchUp()
-        let replicas = try home.store.replicas(of: region)
-        home.logger.notice("an operator promotes the replicas of a region", metadata: ["region": "\(region)", "count": "\(replicas.count)"])
+    /// - Returns: What was done.
+    package func promote(from region: String) async throws -> PromotionPlan {
+        let plan = try await promotionPlan(from: region)
+        let replicas = plan.replicas
+        guard !replicas.isEmpty || plan.movesHome else { return plan }
+        home.logger.notice(
+            "an operator promotes the replicas of a region",
+            metadata: ["region": "\(region)", "count": "\(replicas.count)", "promotion": "\(plan.number)", "moves_home": "\(plan.movesHome)"])
+        if try home.store.region(region) != nil {
+            try check(try await home.change(.beginPromotion(from: region, number: plan.number)), "nothing is taken over")
+        }
         for start in stride(from: 0, to: replicas.count, by: Self.promotionsAtOnce) {
             try await withThrowingTaskGroup { group in
                 for (account, secret) in replicas[start..<min(start + Self.promotionsAtOnce, replicas.count)] {
@@ -109,7 +120,7 @@ package struct RegionDesk: Sendable {
                 try await group.waitForAll()
             }
         }
-        return replicas.count
+        return plan
     }
 
     /// The secrets here that `region` has taken over while this cluster was lost, each with its versions that never arrived there.
@@ -126,13 +137,13 @@ package struct RegionDesk: Sendable {
         try check(try await home.change(.rejoin(region: region)), "nothing follows region '\(region)'")
     }
 
-    private func checkName(_ region: String) throws(PairingFailure) {
+    func checkName(_ region: String) throws(PairingFailure) {
         guard Region.isName(region) else {
             throw PairingFailure(description: "that is no name of a region: give up to 64 lower-case letters, digits and hyphens, like eu-west-1")
         }
     }
 
-    private func check(_ outcome: Outcome, _ consequence: String) throws(PairingFailure) {
+    func check(_ outcome: Outcome, _ consequence: String) throws(PairingFailure) {
         guard case .failed(let failure) = outcome else { return }
         let reason: String =
             switch failure {
@@ -140,6 +151,9 @@ package struct RegionDesk: Sendable {
             case .region(.regionTaken(let name)): "another cluster is paired as '\(name)'; remove that one first: conclave region remove \(name)"
             case .region(.ownRegion): "it is this cluster's own region"
             case .region(.tooManyTokens): "too many tokens are waiting to be used; use them or let them expire"
+            case .region(.homeIs(let name)): "region '\(name)' is home to the accounts; 'conclave region accounts leave' ends that here"
+            case .region(.tooManyReplicas): "they are shared with too many regions"
+            case .accountNotFound: "the home region has sent no such account; 'conclave region accounts show' lists those that it has"
             default: "\(failure)"
             }
         throw PairingFailure(description: "\(consequence): \(reason)")

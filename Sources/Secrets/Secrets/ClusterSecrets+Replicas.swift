@@ -29,18 +29,8 @@ extension ClusterSecrets {
     private func arn(of copy: SecretCopy<some Sendable>) -> SecretARN { store.scope.arn(account: copy.account, copy.secret) }
 }
 
-extension [SecretCopy<SecretBytes>] {
-    /// In memory of its own size, which is wiped when it is released.
-    package func encode() -> SecretBytes {
-        var counter = ByteCounter()
-        write(to: &counter)
-        return SecretBytes(count: counter.count) { memory in
-            var writer = MemoryWriter(rest: memory)
-            write(to: &writer)
-        }
-    }
-
-    private func write(to writer: inout some ByteWriter) {
+extension [SecretCopy<SecretBytes>]: OpenMessage {
+    package func write(to writer: inout some ByteWriter) {
         writer.write(list: self) { writer, copy in
             writer.write(copy) { $0.write(field: $1.bytes) }
         }
@@ -54,15 +44,5 @@ extension [SecretCopy<SecretBytes>] {
                 }
             }
         }
-    }
-}
-
-/// Fills memory that is as long as what comes.
-private struct MemoryWriter: ByteWriter {
-    var rest: UnsafeMutableRawBufferPointer
-
-    mutating func write(raw bytes: RawSpan) {
-        bytes.withUnsafeBytes { rest.copyMemory(from: $0) }
-        rest = UnsafeMutableRawBufferPointer(rebasing: rest[bytes.byteCount...])
     }
 }

@@ -1,6 +1,8 @@
-"""Two clusters, each a region, that are paired; what is between them can be cut."""
+"""Two clusters or more, each a region, that are paired; what is between them can be cut."""
 from __future__ import annotations
 
+import json
+from itertools import combinations
 from pathlib import Path
 from typing import Any
 
@@ -10,22 +12,24 @@ from support.node import Node
 from support.operator import conclave
 from support.waiting import wait_for
 
-HOME, AWAY = "us-east-1", "eu-west-1"
+HOME, AWAY, THIRD = "us-east-1", "eu-west-1", "ap-south-1"
 # A change arrives well within a second. What a broken link holds up waits for its next attempt.
 ARRIVES_SECONDS = 30
 
 
 class Regions:
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, names: tuple[str, ...] = (HOME, AWAY)) -> None:
         self.directory = directory
         self.proxies = LinkProxies()
-        self.home, self.away = (self._node(slot, region) for slot, region in enumerate((HOME, AWAY), 1))
+        self.nodes = [self._node(slot, region) for slot, region in enumerate(names, 1)]
+        self.home, self.away = self.nodes[:2]
         # An application has the same key in both.
         self.away.secret_access_key = self.home.secret_access_key
-        for node in (self.home, self.away):
+        for node in self.nodes:
             node.init("--peer-listen", node.options[-1])
             self.start(node)
-        self.pair()
+        for one, other in combinations(self.nodes, 2):
+            self.pair(one, other)
 
     def _node(self, slot: int, region: str) -> Node:
         port, peer_port = free_ports(2)
@@ -37,15 +41,15 @@ class Regions:
     def start(self, node: Node) -> None:
         node.start(same_port=True, wait=False)
         # Before it dials: whose a connection is, is told when it is made.
-        self.proxies.belongs(node.pid, 1 if node is self.home else 2)
+        self.proxies.belongs(node.pid, self.nodes.index(node) + 1)
         node.wait_until_serving()
 
-    def pair(self) -> None:
+    def pair(self, one: Node, other: Node) -> None:
         token = self.directory / "token"
-        made = self.operate(self.away, "token", "create")
+        made = self.operate(other, "token", "create")
         token.touch(0o600)
         token.write_text(made)
-        self.operate(self.home, "add", AWAY, "--endpoint", self.away.options[-1], "--token-file", token)
+        self.operate(one, "add", other.region, "--endpoint", other.options[-1], "--token-file", token)
 
     def operate(self, node: Node, *arguments: object) -> str:
         """`conclave region ...`"""
@@ -53,14 +57,19 @@ class Regions:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
+    def ask(self, node: Node, *arguments: object) -> Any:
+        return json.loads(self.operate(node, *arguments, "--format", "json"))
+
     def cut(self) -> None:
-        self.proxies.cut([(1, 2), (2, 1)])
+        """The first region from all others."""
+        for slot in range(2, len(self.nodes) + 1):
+            self.proxies.cut([(1, slot), (slot, 1)])
 
     def heal(self) -> None:
         self.proxies.heal()
 
     def end(self) -> None:
-        for node in (self.home, self.away):
+        for node in self.nodes:
             node.end()
         self.proxies.stop()
 

@@ -1,3 +1,4 @@
+import Keyring
 import OpenSSL
 import struct Raft.NodeID
 import SecretStore
@@ -86,13 +87,41 @@ struct ReplicationTests {
             await eventually("the value is there") { try there.read(secret) == "first" }
             try await here.desk.setPaused(true, there.name)
             try await here.write("never arrives", to: secret)
-            #expect(try await there.desk.replicaCount(of: here.name) == 1)
-            #expect(try await there.desk.promoteReplicas(of: here.name) == 1)
+            #expect(try await there.desk.promotionPlan(from: here.name).replicas.count == 1)
+            #expect(try await there.desk.promote(from: here.name).replicas.count == 1)
             try await there.write("goes its own way", to: secret)
             try await here.desk.setPaused(false, there.name)
             await eventually("the former primary knows") { try here.store.backlog(of: there.name).count == 0 }
             #expect(try here.read(secret) == "never arrives" && there.read(secret) == "goes its own way")
-            #expect(try await there.desk.replicaCount(of: here.name) == 0)
+            #expect(try await there.desk.promotionPlan(from: here.name).replicas.isEmpty)
+        }
+    }
+
+    @Test("at rest, the keys of one region open nothing of the other", arguments: [true, false])
+    func atRest(canBeDialled: Bool) async throws {
+        try await withPair(
+            canBeDialled: canBeDialled,
+            before: { here, there in
+                try await there.desk.shareAccounts(with: here.name)
+                try await here.desk.followAccounts(of: there.name)
+            }
+        ) { here, there in
+            let account = try #require(TestRegion.account)
+            let wrapped = there.store.keyring.wrapCredential(.random(count: 40), accessKeyID: "A", account: account.description)
+            try await there.propose(.putAccessKey(PutAccessKey(id: "A", wrappedSecret: wrapped, isActive: true)))
+            try await there.write("value", to: secret)
+            try await replicate(secret, from: there, to: here)
+            await eventually("value and key are here") { try here.read(secret) == "value" && here.store.accessKey("A") != nil }
+            for holder in [here, there] {
+                let stored = try holder.store.value(at: SecretAddress(key: SecretKey(account: account, name: secret.name)), VersionSelector()).get()
+                let key = try #require(try holder.store.accessKey("A")).wrappedSecret
+                for opener in [here, there] {
+                    let keyring = opener.store.keyring
+                    let value = try? keyring.decrypt(stored.value, for: stored.context)
+                    let half = try? keyring.unwrapCredential(key.span.bytes, accessKeyID: "A", account: account.description)
+                    #expect((value != nil) == (opener === holder) && (half != nil) == (opener === holder))
+                }
+            }
         }
     }
 

@@ -55,5 +55,5 @@ struct ProvenMessage {
 }
 
 extension ByteReader {
-    fileprivate mutating func digest() throws(DecodingFailure) -> Digest { Digest(bytes32: try take(Digest.byteCount).bytes) }
+    mutating func digest() throws(DecodingFailure) -> Digest { Digest(bytes32: try take(Digest.byteCount).bytes) }
 }

@@ -1,3 +1,4 @@
+internal import NIOCore
 internal import OpenSSL
 internal import Secrets
 internal import SecretStore
@@ -6,9 +7,17 @@ internal import SecretStore
 extension HomeCluster {
     /// Begins a session in which `region` delivers, and ends the one before.
     func beginSession(from region: String) async throws -> SessionStart {
-        let outcome = try await propose(.beginSession(from: region))
+        let outcome = try await change(.beginSession(from: region))
         guard case .session(let number, let history) = outcome else { throw RegionRefusal(outcome) ?? .unavailable }
         return SessionStart(number: number, history: history)
+    }
+
+    /// - Returns: What the region is answered.
+    func take(_ delivery: Delivery, from region: String) async throws -> ByteBuffer {
+        switch delivery.subject {
+        case .secrets: try await take(delivery.batch, from: region, session: delivery.session).body
+        case .accounts: try await answer(try AccountsQuestion(decoding: delivery.batch.bytes), from: region, session: delivery.session)
+        }
     }
 
     /// Takes a batch: encrypts its values for this region, and puts it into the log.

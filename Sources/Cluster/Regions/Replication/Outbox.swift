@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import Logging
+internal import NIOCore
 internal import OpenSSL
 internal import Secrets
 internal import SecretStore
@@ -13,7 +14,10 @@ struct Outbox: Sendable {
 
     private let home: HomeCluster
     private let region: String
-    let session: UInt64
+    private let session: UInt64
+    private var accounts: AccountsOutbox
+    /// Whether the last delivery was about accounts.
+    private var wasAccounts = false
     /// The batch that was sent last, and is not settled.
     private var batch: [PendingDelivery] = []
     /// The secret after which the next batch goes on, so that one which is written all the time keeps nobody waiting.
@@ -30,13 +34,22 @@ struct Outbox: Sendable {
         self.home = home
         self.region = region
         session = start.number
+        accounts = AccountsOutbox(to: region, of: home)
         if let refusal = RegionRefusal(try await home.change(.changeHistory(of: region, to: start.history), through: log)) { throw refusal }
     }
 
     /// The next batch, with open values; nil when nothing waits. Rests first, unless the last one was full: what changes meanwhile goes together, and
     /// costs each cluster one entry of its log.
-    mutating func next() async throws -> SecretBytes? {
-        if !wasFull { try await Task.sleep(for: Self.pause) }
+    mutating func next() async throws -> Delivery? {
+        if !wasFull, !wasAccounts { try await Task.sleep(for: Self.pause) }
+        // Accounts first: a replica needs its own.
+        let question = try await accounts.next(mayBegin: !wasAccounts)
+        wasAccounts = question != nil
+        if let question { return Delivery(session: session, subject: .accounts, batch: question.encode()) }
+        return try nextSecrets().map { Delivery(session: session, batch: $0) }
+    }
+
+    private mutating func nextSecrets() throws -> SecretBytes? {
         var pending = try home.store.pendingDeliveries(to: region, after: last)
         if pending.isEmpty, last > 0 { pending = try home.store.pendingDeliveries(to: region, after: 0) }
         last = pending.last?.number ?? 0
@@ -57,7 +70,9 @@ struct Outbox: Sendable {
     }
 
     /// Notes what came of the batch.
-    mutating func settle(_ results: [DeliveryResult], through log: (any ReplicatedLog)? = nil) async throws {
+    mutating func settle(_ answer: ByteBuffer, through log: (any ReplicatedLog)? = nil) async throws {
+        if accounts.awaitsAnswer { return try accounts.settle(answer) }
+        let results = try [DeliveryResult](decoding: answer)
         guard results.count == batch.count else { throw DecodingFailure.unknownValue }
         guard !batch.isEmpty else { return }
         let settlements = zip(batch, results).map { Settlement($0, $1) }

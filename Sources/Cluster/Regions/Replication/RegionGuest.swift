@@ -69,12 +69,11 @@ final class RegionGuest: Sendable {
         case .beginSession:
             return RegionFrame(kind: .sessionBegun, body: try await home.beginSession(from: region).body)
         case .deliver:
-            let delivery = try Delivery(decoding: question.body)
-            return RegionFrame(kind: .delivered, body: try await home.take(delivery.batch, from: region, session: delivery.session).body)
+            return RegionFrame(kind: .delivered, body: try await home.take(try Delivery(decoding: question.body), from: region))
         case .openSession, .fetch:
             // One that can be called has no need to fetch, and the less a node of another cluster may do, the better.
             guard caller.region.endpoints.isEmpty else { throw RegionRefusal.malformed }
-            if question.kind == .fetch { return try await fetch(after: try [DeliveryResult](decoding: question.body), for: region) }
+            if question.kind == .fetch { return try await fetch(after: question.body, for: region) }
             let opened = try await Outbox(try SessionStart(decoding: question.body), to: region, of: home)
             outbox.withLock { $0 = opened }
             return RegionFrame(kind: .sessionOpened, body: ByteBuffer())
@@ -83,16 +82,16 @@ final class RegionGuest: Sendable {
     }
 
     /// Settles the last batch, and waits for the next one. The answer is empty if none comes in time.
-    private func fetch(after results: [DeliveryResult], for region: String) async throws -> RegionFrame {
+    private func fetch(after answer: ByteBuffer, for region: String) async throws -> RegionFrame {
         // One question at a time: nobody else changes it meanwhile.
         guard var outbox = outbox.withLock({ $0 }) else { throw RegionRefusal.sessionEnded }
-        try await outbox.settle(results)
+        try await outbox.settle(answer)
         let deadline = ContinuousClock.now + Self.fetchPatience
-        var batch: SecretBytes?
+        var batch: Delivery?
         while batch == nil, ContinuousClock.now < deadline, let record = try home.store.region(region) {
             if record.isPaused { try await Task.sleep(for: Outbox.pause) } else { batch = try await outbox.next() }
         }
         self.outbox.withLock { [outbox] in $0 = outbox }
-        return RegionFrame(kind: .fetched, body: batch.map { Delivery(session: outbox.session, batch: $0).body } ?? ByteBuffer())
+        return RegionFrame(kind: .fetched, body: batch?.body ?? ByteBuffer())
     }
 }

@@ -90,10 +90,9 @@ package struct RegionReplicator: LeaderTask {
         var outbox = try await Outbox(start, to: region.name, of: home, through: log)
         var greetedAt = ContinuousClock.now
         while try isWelcome(link, of: region) {
-            if let batch = try await outbox.next() {
-                let delivery = Delivery(session: outbox.session, batch: batch)
-                try await outbox.settle(
-                    try await link.ask(.deliver, delivery.body, expecting: .delivered) { try [DeliveryResult](decoding: $0) }, through: log)
+            if let delivery = try await outbox.next() {
+                let answer = try await link.ask(.deliver, delivery.body, expecting: .delivered) { ByteBuffer(bytes: $0.readableBytesView) }
+                try await outbox.settle(answer, through: log)
             }
             progress.succeeds()
             guard ContinuousClock.now - greetedAt > Self.greetingPause else { continue }
@@ -107,11 +106,11 @@ package struct RegionReplicator: LeaderTask {
     private func fetch(from region: Region, over link: RegionLink) async throws {
         let start = try await home.beginSession(from: region.name)
         try await link.ask(.openSession, start.body, expecting: .sessionOpened) { _ in }
-        var results: [DeliveryResult] = []
+        var answer = ByteBuffer()
         while try !Task.isCancelled && isWelcome(link, of: region) {
-            let delivery = try await link.ask(.fetch, results.body, expecting: .fetched) { $0.readableBytes > 0 ? try Delivery(decoding: $0) : nil }
-            results = []
-            if let delivery { results = try await home.take(delivery.batch, from: region.name, session: start.number) }
+            let delivery = try await link.ask(.fetch, answer, expecting: .fetched) { $0.readableBytes > 0 ? try Delivery(decoding: $0) : nil }
+            answer = ByteBuffer()
+            if let delivery { answer = try await home.take(delivery, from: region.name) }
         }
     }
 }

@@ -77,28 +77,40 @@ struct SessionStart: Equatable {
     }
 }
 
-/// A batch of copies with open values, and the session that it belongs to.
+/// A batch with open secrets, and the session that it belongs to.
 struct Delivery {
+    /// Numbers are never reused.
+    enum Subject: UInt8 {
+        /// Copies of secrets; the answer has a `DeliveryResult` for each.
+        case secrets = 1
+        /// An ``AccountsQuestion``.
+        case accounts = 2
+    }
+
     var session: UInt64
+    var subject: Subject
     var batch: SecretBytes
 
-    init(session: UInt64, batch: SecretBytes) {
+    init(session: UInt64, subject: Subject = .secrets, batch: SecretBytes) {
         self.session = session
+        self.subject = subject
         self.batch = batch
     }
 
     /// Never grows, so no copy of it is left behind.
     var body: ByteBuffer {
-        var body = ByteBufferAllocator().buffer(capacity: MemoryLayout<UInt64>.size + batch.count)
+        var body = ByteBufferAllocator().buffer(capacity: MemoryLayout<UInt64>.size + 1 + batch.count)
         body.write(session)
+        body.write(subject.rawValue)
         body.write(raw: batch.bytes)
         return body
     }
 
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
-        guard let session = body.getInteger(at: body.readerIndex, as: UInt64.self) else { throw .truncated }
-        self.session = session
-        batch = body.withUnsafeReadableBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[MemoryLayout<UInt64>.size...])) }
+        var rest = body
+        guard let session = rest.readInteger(as: UInt64.self), let byte = rest.readInteger(as: UInt8.self) else { throw .truncated }
+        guard let subject = Subject(rawValue: byte) else { throw .unknownValue }
+        self.init(session: session, subject: subject, batch: rest.withUnsafeReadableBytes { SecretBytes(copying: $0) })
     }
 }
 

@@ -66,3 +66,10 @@ extension Call {
         do { return try body() } catch { throw APIError(.identity(error.code), error.message) }
     }
 }
+
+extension APIError {
+    /// AWS has no such error: its IAM has one endpoint for all regions.
+    static func accountIsReadOnly(home: String) -> APIError {
+        APIError(.identity(.invalidInput), "The identities of this account are read-only here. Call must be made in its home region, \(home).")
+    }
+}

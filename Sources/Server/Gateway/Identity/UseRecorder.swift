@@ -62,6 +62,7 @@ final class UseRecorder: Sendable {
         var identities = known.identities
         let written = all.prefix(Limits.identityRowsPerChangeMax)
         for (id, use) in written { _ = identities.noteUse(of: id, use) }
+        identities.forgetStrayUses(max: Limits.identityRowsPerChangeMax - written.count)
         let rows = identities.takeChanges().map { ChangeIdentities.Row(key: $0.key, content: $0.content) }
         if written.count < all.count { keep(all.dropFirst(written.count), of: account) }
         guard !rows.isEmpty else { return }

@@ -114,6 +114,7 @@ package struct Accounts: Sendable {
     private static func expectDone(_ outcome: Outcome, _ account: AccountID) throws(OperatorError) {
         switch outcome {
         case .failed(.accountNotFound): throw .noAccount(account)
+        case .failed(.region(.homeIs(let home))): throw OperatorError("region \(home) is home to the account \(account); change it there")
         case .failed(let failure): throw OperatorError("the cluster does not do it: \(failure)")
         case .done, .secret, .version, .deletion, .node, .session, .deliveries: return
         }

@@ -8,7 +8,7 @@ internal import SecretStore
 struct RegionCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "region", abstract: "Pair this cluster with those of other regions, so that secrets can be replicated there.",
-        subcommands: [Token.self, Add.self, List.self, Pause.self, Resume.self, Remove.self, Promote.self, Rejoin.self])
+        subcommands: [Token.self, Add.self, List.self, Pause.self, Resume.self, Remove.self, Promote.self, Rejoin.self, RegionAccountsCommands.self])
 
     struct Token: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Tokens that pair two regions.", subcommands: [Create.self])
@@ -89,10 +89,7 @@ struct RegionCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Show the paired regions, and how far behind they are.")
         @OptionGroup var node: RunningNode
 
-        func run() async throws {
-            let answer = try node.ask(.region(.list))
-            if node.format == .json { FileHandles.print(answer) } else { FileHandles.print(try JSONText.value(RegionList.self, from: answer).text) }
-        }
+        func run() async throws { try node.show(.list, \RegionList.text) }
     }
 
     struct Pause: AsyncParsableCommand {
@@ -121,41 +118,31 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct Rejoin: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "When this region is back after a loss: have its secrets follow the region that took them over.",
-            discussion: "Without --accept-data-loss it changes nothing, and lists the secrets with their versions that never arrived there.")
+            abstract: "When this region is back after a loss: have its secrets and accounts follow the region that took them over.",
+            discussion: "The plan lists the secrets with their versions that never arrived there.")
         @OptionGroup var node: RunningNode
         @Argument(help: "The region that took over.")
         var region: String
-        @Flag(name: .customLong("accept-data-loss"), help: "Do it. What the secrets are here is replaced.")
-        var acceptsLoss = false
+        @OptionGroup var confirmation: Confirmation
 
         func run() async throws {
-            let answer = try node.ask(.region(.rejoin(region: region.trimmed, acceptsLoss: acceptsLoss)))
-            if node.format == .json {
-                FileHandles.print(answer)
-            } else {
-                FileHandles.print(try JSONText.value(RegionReturn.self, from: answer).text)
-            }
+            let region = region.trimmed
+            try confirmation.run(typing: region, node.format) { try node.show(.rejoin(region: region, acceptsLoss: $0), \RegionReturn.text) }
         }
     }
 
     struct Promote: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "After the loss of a region: make its replicas here secrets of their own.",
-            discussion: "Without --accept-data-loss it changes nothing, and says how many there are. For one secret, use StopReplicationToReplica.")
+            abstract: "After the loss of a region: take over its secrets that have replicas here, and the accounts if it was their home.",
+            discussion: "The other regions follow by themselves. For one secret, use StopReplicationToReplica.")
         @OptionGroup var node: RunningNode
         @Option(name: .customLong("from"), help: "The region that is lost.")
         var region: String
-        @Flag(name: .customLong("accept-data-loss"), help: "Do it. Changes that have not arrived here are lost.")
-        var acceptsLoss = false
+        @OptionGroup var confirmation: Confirmation
 
         func run() async throws {
-            let answer = try node.ask(.region(.promote(from: region.trimmed, acceptsLoss: acceptsLoss)))
-            if node.format == .json {
-                FileHandles.print(answer)
-            } else {
-                FileHandles.print(try JSONText.value(RegionPromotion.self, from: answer).text)
-            }
+            let region = region.trimmed
+            try confirmation.run(typing: region, node.format) { try node.show(.promote(from: region, acceptsLoss: $0), \RegionPromotion.text) }
         }
     }
 
@@ -173,5 +160,13 @@ struct RegionCommands: AsyncParsableCommand {
             _ = try node.ask(.region(.remove(region: region.trimmed)))
             node.done("Region \(region.trimmed) is removed here. Remove this one there, too.")
         }
+    }
+}
+
+extension RunningNode {
+    /// Asks, and prints the body of the answer.
+    func show<Body: Codable>(_ request: RegionRequest, _ text: (Body) -> String) throws {
+        let answer = try ask(.region(request))
+        if format == .json { FileHandles.print(answer) } else { FileHandles.print(text(try JSONText.value(Body.self, from: answer))) }
     }
 }

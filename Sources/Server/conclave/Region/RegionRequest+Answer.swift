@@ -18,16 +18,25 @@ extension RegionRequest {
             case .add(let pairing): try await pairing.perform(by: desk)
             case .setPaused(let isPaused, let region): try await desk.setPaused(isPaused, region)
             case .remove(let region): try await desk.remove(region)
+            case .accounts: return AdminDesk.Answer(body: SecretBytes(copying: JSONText.bytes(RegionAccounts(try await desk.accounts())).span.bytes))
+            case .shareAccounts(let region): try await desk.shareAccounts(with: region)
+            case .followAccounts(let region): try await desk.followAccounts(of: region)
+            case .replaceAccount(let number): try await desk.replaceAccount(number)
+            case .leaveAccounts: try await desk.leaveAccounts()
             case .promote(let region, let acceptsLoss):
-                let count = acceptsLoss ? try await desk.promoteReplicas(of: region) : try await desk.replicaCount(of: region)
-                let promotion = RegionPromotion(region: region, replicas: count, isPromoted: acceptsLoss)
+                let plan = acceptsLoss ? try await desk.promote(from: region) : try await desk.promotionPlan(from: region)
+                let promotion = RegionPromotion(
+                    region: region, number: plan.number, replicas: plan.replicas.count, movesHome: plan.movesHome, followers: plan.followers,
+                    unpaired: plan.unpaired, isPromoted: acceptsLoss)
                 return AdminDesk.Answer(body: SecretBytes(copying: JSONText.bytes(promotion).span.bytes))
             case .rejoin(let region, let acceptsLoss):
                 let secrets = try await desk.superseded(by: region).map {
                     RegionReturn.Secret(account: $0.account.description, name: $0.secret.name.rawValue, lostVersions: $0.lost.map(\.rawValue))
                 }
+                let shared = RegionAccounts(try await desk.accounts())
+                let accounts = shared.isSuperseded && shared.home == region ? shared.contested : []
                 if acceptsLoss { try await desk.rejoin(region) }
-                let answer = RegionReturn(region: region, secrets: secrets, isDone: acceptsLoss)
+                let answer = RegionReturn(region: region, secrets: secrets, accounts: accounts, isDone: acceptsLoss)
                 return AdminDesk.Answer(body: SecretBytes(copying: JSONText.bytes(answer).span.bytes))
             }
             return AdminDesk.Answer()

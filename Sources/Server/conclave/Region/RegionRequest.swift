@@ -14,6 +14,12 @@ enum RegionRequest: Codable, Sendable {
     case promote(from: String, acceptsLoss: Bool)
     /// The body is a ``RegionReturn``, which has happened or not.
     case rejoin(region: String, acceptsLoss: Bool)
+    /// The body is a ``RegionAccounts``.
+    case accounts
+    case shareAccounts(with: String)
+    case followAccounts(of: String)
+    case replaceAccount(String)
+    case leaveAccounts
 }
 
 /// What becomes of secrets that another region took over while this one was lost.
@@ -27,37 +33,46 @@ struct RegionReturn: Codable, Sendable {
 
     var region: String
     var secrets: [Secret]
+    /// Those whose users, roles and policies are replaced.
+    var accounts: [String]
     var isDone: Bool
 
     var text: String {
         let count = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
-        if isDone { return "\(count) here will follow region \(region).\n" }
+        let identities = accounts.map { "The users, roles, policies and keys of the account \($0) will be as region \(region) has them.\n" }.joined()
+        if isDone { return "\(count) here will follow region \(region).\n" + identities }
         let rows = secrets.map { [$0.account, $0.name, $0.lostVersions.isEmpty ? "-" : $0.lostVersions.joined(separator: ", ")] }
         return TextTable.text(["ACCOUNT", "SECRET", "NEVER ARRIVED"], rows) + """
             Region \(region) has taken over \(count). They can be read here as they were, and not be changed.
-            To have them follow region \(region), run this again with --accept-data-loss: what they are here is replaced.
+            When they follow region \(region), what they are here is replaced.
             To keep one as a secret of its own, call StopReplicationToReplica on it before.
 
-            """
+            """ + identities
     }
 }
 
-/// What becomes of the replicas of a region that is lost.
+/// What becomes of the replicas of a region that is lost: see `PromotionPlan`.
 struct RegionPromotion: Codable, Sendable {
     var region: String
+    var number: UInt32
     var replicas: Int
+    var movesHome: Bool
+    var followers: [String]
+    var unpaired: [String]
     var isPromoted: Bool
 
     var text: String {
+        guard replicas > 0 || movesHome else { return "Nothing here follows region \(region).\n" }
         let secrets = replicas == 1 ? "1 secret" : "\(replicas) secrets"
-        if isPromoted { return "\(secrets) that followed region \(region) can be changed here now.\n" }
-        return """
-            \(secrets) here have their primary in region \(region).
-            If that region is lost, run this again with --accept-data-loss. Each of them can then be changed here, and follows \(region) no more.
-            Changes that have not arrived are lost. If the region is only cut off, programs there can still change its secrets until the link is
-            back: stop them first.
-
-            """
+        var lines = ["Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."]
+        if movesHome { lines.append("It \(isPromoted ? "is" : "will be") home to the accounts.") }
+        lines += followers.map { "Region \($0) will follow this one, and lose what it has got that this one has not." }
+        lines += unpaired.map { "Region \($0) follows \(region) too, and will not follow this one: the two are not paired." }
+        if !isPromoted {
+            lines.append("Changes that have not arrived here are lost.")
+            lines.append("If \(region) is only cut off, it still accepts writes until the link is back: stop its programs first.")
+        }
+        return lines.map { $0 + "\n" }.joined()
     }
 }
 
@@ -93,6 +108,13 @@ struct RegionList: Codable, Sendable {
         var pendingChanges: Int
         var lagSeconds: Double
         var endpoints: [String]
+        /// When this cluster last took over from it.
+        var promotion: Takeover?
+
+        struct Takeover: Codable, Sendable {
+            var number: UInt32
+            var at: String
+        }
 
         init(_ overview: RegionDesk.Overview) {
             let record = overview.record
@@ -103,6 +125,7 @@ struct RegionList: Codable, Sendable {
             pendingChanges = overview.lag.changeCount
             lagSeconds = overview.lag.seconds
             endpoints = record.region.endpoints.map(\.description)
+            promotion = record.promotion.map { Takeover(number: $0.number, at: UTCTime(millisecondsSince1970: $0.at.millisecondsSince1970).text) }
         }
     }
 
@@ -117,6 +140,7 @@ struct RegionList: Codable, Sendable {
             ]
         }
         let problems = regions.compactMap { row in row.problem.map { "\(row.region) \($0)\n" } }
-        return TextTable.text(["REGION", "STATE", "WAITING", "LAG", "ENDPOINTS"], rows) + problems.joined()
+        let promotions = regions.compactMap { row in row.promotion.map { "Promotion \($0.number) took over from \(row.region) at \($0.at).\n" } }
+        return TextTable.text(["REGION", "STATE", "WAITING", "LAG", "ENDPOINTS"], rows) + (problems + promotions).joined()
     }
 }

@@ -1,0 +1,192 @@
+"""Three regions that share their accounts: keys that work everywhere, the AWS CLI, and the loss of the home."""
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from botocore.exceptions import ClientError
+
+from support.identities import as_somebody, document
+from support.node import ACCOUNT, Node, executable, new_name, plain_environment
+from support.operator import conclave, refusal
+from support.regions import AWAY, HOME, THIRD, Regions
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.xdist_group("three-regions")
+
+EVERYWHERE = [{"Region": AWAY}, {"Region": THIRD}]
+
+
+@pytest.fixture(scope="module")
+def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
+    made = Regions(tmp_path_factory.mktemp("three"), (HOME, AWAY, THIRD))
+    try:
+        for node in made.nodes[1:]:
+            made.operate(node, "accounts", "follow", HOME)
+            made.operate(made.home, "accounts", "share", node.region)
+        yield made
+    finally:
+        # A node that is asked to stop waits for the connections that clients keep.
+        for node in made.nodes:
+            node.kill()
+        made.end()
+
+
+def until(expected: object, look: Callable[..., object], *arguments: object) -> None:
+    wait_for(lambda: look(*arguments) == expected, 90, f"{look.__name__} to give what is expected", every=0.05)
+
+
+def read(node: Node, key: dict, name: str) -> str:
+    """The value, or the code of the refusal."""
+    try:
+        return as_somebody(node, key).get_secret_value(SecretId=name)["SecretString"]
+    except ClientError as error:
+        return error.response["Error"]["Code"]
+
+
+def new_reader(node: Node) -> dict:
+    iam, user = node.client(service="iam"), new_name("reader-")
+    iam.create_user(UserName=user)
+    policy = iam.create_policy(PolicyName=user, PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))["Policy"]
+    iam.attach_user_policy(UserName=user, PolicyArn=policy["Arn"])
+    return iam.create_access_key(UserName=user)["AccessKey"]
+
+
+def new_account(node: Node, number: str) -> dict:
+    made = json.loads(conclave("account", "create", number, "--data-dir", node.data, "--format", "json").stdout)
+    return {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
+
+
+def state(regions: Regions, node: Node, account: str) -> str | None:
+    return next((row["state"] for row in regions.ask(node, "accounts", "show")["accounts"] if row["account"] == account), None)
+
+
+def test_a_key_works_where_the_replica_is_until_it_is_taken_away(regions, name, value):
+    regions.home.client().create_secret(Name=name, SecretString=value, AddReplicaRegions=EVERYWHERE)
+    key = new_reader(regions.home)
+    for node in regions.nodes[1:]:
+        until(value, read, node, key, name)
+        with pytest.raises(ClientError, match="AccessDenied"):
+            as_somebody(node, key).list_secrets()
+        # The third region's root key has the id of the home's, and another secret. It still works.
+        with pytest.raises(ClientError, match=f"InvalidInput.*home region, {HOME}"):
+            node.client(service="iam").create_user(UserName="x")
+    assert f"region {HOME} is home" in refusal(conclave("account", "disable", ACCOUNT, "--data-dir", regions.away.data))
+    for path in regions.directory.rglob("*"):
+        assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), f"the secret of a key is in {path}"
+    regions.home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
+    for node in regions.nodes:
+        until("UnrecognizedClientException", read, node, key, name)
+
+
+def test_a_new_account_arrives_with_its_root_key_and_can_be_closed(regions, name, value):
+    root = new_account(regions.home, "111111111111")
+    until("follows", state, regions, regions.away, "111111111111")
+    as_somebody(regions.home, root).create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}])
+    until(value, read, regions.away, root, name)
+    conclave("account", "disable", "111111111111", "--data-dir", regions.home.data)
+    until("UnrecognizedClientException", read, regions.away, root, name)
+
+
+def test_identities_that_a_region_has_stay_until_its_operator_gives_them_up(regions):
+    number = "222222222222"
+    iam = as_somebody(regions.away, new_account(regions.away, number), "iam")
+    iam.create_user(UserName="ours")
+    root = new_account(regions.home, number)
+    as_somebody(regions.home, root, "iam").create_user(UserName="theirs")
+
+    def users() -> list[str]:
+        return [user["UserName"] for user in iam.list_users()["Users"]]
+
+    until("contested", state, regions, regions.away, number)
+    assert "Nothing was changed" in regions.operate(regions.away, "accounts", "replace", number)
+    iam.create_user(UserName="ours-too")
+    assert users() == ["ours", "ours-too"] and read(regions.away, root, "x") == "UnrecognizedClientException"
+    regions.operate(regions.away, "accounts", "replace", number, "--accept-data-loss")
+    until(["theirs"], users)
+
+
+def test_there_is_one_home(regions):
+    for node, *arguments in ((regions.away, "share", THIRD), (regions.away, "follow", THIRD), (regions.home, "follow", AWAY)):
+        assert f"region '{HOME}' is home" in refusal(conclave("region", "accounts", *arguments, "--data-dir", node.data))
+    assert "no region 'nowhere' is paired" in refusal(conclave("region", "promote", "--from", "nowhere", "--data-dir", regions.away.data))
+
+
+def test_the_life_of_replicas_with_the_aws_cli(regions, name, value, tmp_path):
+    home, away, third = regions.nodes
+
+    def aws(node: Node, *arguments: str) -> Any:
+        """What it printed: JSON, or the error."""
+        done = subprocess.run(
+            [Path(sys.executable).with_name("aws"), "secretsmanager", *arguments, "--output", "json"],
+            env={**node.client_environment(), "HOME": str(tmp_path)}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
+        return done.stderr if done.returncode else json.loads(done.stdout)
+
+    def statuses() -> list[str]:
+        return [row["Status"] for row in home.client().describe_secret(SecretId=name)["ReplicationStatus"]]
+
+    aws(home, "create-secret", "--name", name, "--secret-string", value, "--add-replica-regions", f"Region={AWAY}")
+    aws(home, "replicate-secret-to-regions", "--secret-id", name, "--add-replica-regions", f"Region={THIRD}", "--force-overwrite-replica-secret")
+    until(["InSync", "InSync"], statuses)
+    assert aws(away, "get-secret-value", "--secret-id", name)["SecretString"] == value
+    assert f"still has replica regions [{AWAY}, {THIRD}]" in aws(home, "delete-secret", "--secret-id", name)
+    assert THIRD in aws(third, "stop-replication-to-replica", "--secret-id", name)["ARN"]
+    until(["InSync"], statuses)
+    assert aws(home, "remove-regions-from-replication", "--secret-id", name, "--remove-replica-regions", AWAY)["ReplicationStatus"] == []
+    home.client().delete_secret(SecretId=name)
+    assert third.client().get_secret_value(SecretId=name)["SecretString"] == value
+
+
+def promote_on_a_terminal(node: Node, typed: str) -> subprocess.CompletedProcess:
+    keyboard, terminal = os.openpty()
+    try:
+        os.write(keyboard, f"{typed}\n".encode())
+        return subprocess.run(
+            [executable(), "region", "promote", "--from", HOME, "--data-dir", node.data],
+            env=plain_environment(), stdin=terminal, capture_output=True, text=True, timeout=60)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+
+
+def test_all_regions_follow_a_promotion_and_the_home_moves(regions, name, value):
+    """The last of this file: the first region is not home afterwards."""
+    home, away, third = regions.nodes
+    home.client().create_secret(Name=name, SecretString=value, AddReplicaRegions=EVERYWHERE)
+    old = new_reader(home)
+    for node in (away, third):
+        until(value, read, node, old, name)
+    regions.cut()
+    late = new_reader(home)
+
+    refused = promote_on_a_terminal(away, "yes")
+    assert refused.returncode and "still accepts writes" in refused.stdout and f"Region {THIRD} will follow" in refused.stdout
+    assert away.client().describe_secret(SecretId=name)["PrimaryRegion"] == HOME
+    assert promote_on_a_terminal(away, HOME).returncode == 0
+    away.client().put_secret_value(SecretId=name, SecretString="newer")
+    new = new_reader(away)
+    until("newer", read, third, new, name)
+
+    def is_in_plan() -> bool:
+        shown = regions.ask(home, "rejoin", AWAY)
+        return name in [row["name"] for row in shown["secrets"]] and ACCOUNT in shown["accounts"]
+
+    regions.heal()
+    until(True, is_in_plan)
+    assert f"Promotion 1 took over from {HOME}" in regions.operate(away, "list")
+    with pytest.raises(ClientError, match=f"home region, {AWAY}"):
+        new_reader(home)
+    assert read(home, late, name) == value
+    regions.operate(home, "rejoin", AWAY, "--accept-data-loss")
+    until("newer", read, home, new, name)
+    for node in regions.nodes:
+        assert (read(node, old, name), read(node, late, name)) == ("newer", "UnrecognizedClientException")
+
+    regions.operate(third, "accounts", "leave")
+    assert read(third, new_reader(third), name) == "newer"
