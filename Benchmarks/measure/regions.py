@@ -29,6 +29,7 @@ PROBERS = 4
 LAG_SECONDS = 1
 CATCH_UP_SECONDS = 15
 TIMES = 1.15
+FINISH_SECONDS = 0.8
 DEADLINE_SECONDS = 120
 
 
@@ -67,13 +68,13 @@ class Regions:
     def resume(self) -> None:
         self._operate(self._home_data, "resume", REGION)
 
-    def wait_until_level(self) -> None:
-        """Until the region has everything."""
-        def is_level() -> bool:
-            regions = json.loads(self._operate(self._home_data, "list", "--format", "json"))["regions"]
-            return all(row["pending_changes"] == 0 for row in regions)
+    def is_level(self) -> bool:
+        """Whether the region has everything."""
+        regions = json.loads(self._operate(self._home_data, "list", "--format", "json"))["regions"]
+        return all(row["pending_changes"] == 0 for row in regions)
 
-        wait_for(is_level, DEADLINE_SECONDS, "the replicas to have every change")
+    def wait_until_level(self) -> None:
+        wait_for(self.is_level, DEADLINE_SECONDS, "the replicas to have every change")
 
     def create(self, prefix: str, count: int, *, replicated: bool = True) -> list[str]:
         names = [f"{prefix}/{number:06d}" for number in range(count)]
@@ -196,8 +197,14 @@ def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> Non
         """Processor seconds of the primary's nodes for one write, with all that comes of it."""
         before = cpu_seconds(regions.home.pids)
         regions.write_each(names)
-        regions.wait_until_level()
-        return (cpu_seconds(regions.home.pids) - before) / len(names)
+
+        # Asking costs the nodes as much as dozens of writes. So both sides get the same time to finish, and are asked after the clock is read.
+        def finished() -> float:
+            time.sleep(FINISH_SECONDS)
+            taken = cpu_seconds(regions.home.pids) - before
+            return taken if regions.is_level() else 0
+
+        return float(wait_for(finished, DEADLINE_SECONDS, "the replicas to have every change")) / len(names)
 
     costs = []
     for number in range(rounds):
