@@ -9,8 +9,11 @@ internal import SecretStore
 struct Outbox: Sendable {
     /// Between two looks for changes.
     static let pause = Duration.milliseconds(100)
-    /// Half of what a batch may have, or more.
-    private static let fullByteCount = 100 << 10
+    /// The same after a round with more than ``busyCount`` secrets. A round costs a commit of the state and an entry of the log, however little it has.
+    private static let busyPause = Duration.milliseconds(300)
+    private static let busyCount = 32
+    /// How long changes stay unseen at most: under steady writes that nobody reads, the state is committed seldom.
+    private static let unseenMax = Duration.milliseconds(400)
 
     private let home: HomeCluster
     private let region: String
@@ -20,10 +23,14 @@ struct Outbox: Sendable {
     private var wasAccounts = false
     /// The batch that was sent last, and is not settled.
     private var batch: [PendingDelivery] = []
-    /// The secret after which the next batch goes on, so that one which is written all the time keeps nobody waiting.
+    /// The secret after which the round goes on; 0 between two. A round has each secret once, so one that is written all the time keeps nobody waiting.
     private var last: UInt64 = 0
-    /// Whether more is likely to wait behind the last batch.
-    private var wasFull = false
+    /// How many secrets the round has sent.
+    private var sentCount = 0
+    /// Up to where the state was committed, and since when.
+    private var seen: (index: UInt64, at: ContinuousClock.Instant) = (0, .now)
+    /// Up to where it must be, so that nothing is sent again that was settled.
+    private var settledIndex: UInt64 = 0
     /// Secrets that do not open. They wait for the next session; the region's lag shows it.
     private var unreadable: Set<UInt64> = []
 
@@ -38,10 +45,10 @@ struct Outbox: Sendable {
         if let refusal = RegionRefusal(try await home.change(.changeHistory(of: region, to: start.history), through: log)) { throw refusal }
     }
 
-    /// The next batch, with open values; nil when nothing waits. Rests first, unless the last one was full: what changes meanwhile goes together, and
+    /// The next batch, with open values; nil when nothing waits. Rests before each round: what changes meanwhile goes together, and
     /// costs each cluster one entry of its log.
     mutating func next() async throws -> Delivery? {
-        if !wasFull, !wasAccounts { try await Task.sleep(for: Self.pause) }
+        if last == 0, !wasAccounts { try await rest() }
         // Accounts first: a replica needs its own.
         let question = try await accounts.next(mayBegin: !wasAccounts)
         wasAccounts = question != nil
@@ -49,24 +56,30 @@ struct Outbox: Sendable {
         return try nextSecrets().map { Delivery(session: session, batch: $0) }
     }
 
+    private mutating func rest() async throws {
+        try await Task.sleep(for: sentCount > Self.busyCount ? Self.busyPause : Self.pause)
+        sentCount = 0
+        let index = try home.store.committedIndex()
+        if index != seen.index { seen = (index, .now) }
+        if index < settledIndex || ContinuousClock.now - seen.at >= Self.unseenMax { await home.becomeVisible() }
+    }
+
     private mutating func nextSecrets() throws -> SecretBytes? {
-        var pending = try home.store.pendingDeliveries(to: region, after: last)
-        if pending.isEmpty, last > 0 { pending = try home.store.pendingDeliveries(to: region, after: 0) }
-        last = pending.last?.number ?? 0
+        let pending = try home.store.pendingDeliveries(to: region, after: last)
+        last = pending.last.map { $0.isLast ? 0 : $0.number } ?? 0
         batch = []
         var copies: [SecretCopy<SecretBytes>] = []
         for delivery in pending where !unreadable.contains(delivery.number) {
             do {
-                copies.append(try home.secrets.open(delivery))
+                copies.append(try home.store.open(delivery))
                 batch.append(delivery)
             } catch {
                 unreadable.insert(delivery.number)
                 home.logger.error("a secret cannot be read for its replica", metadata: ["region": "\(region)", "error": "\(error)"])
             }
         }
-        let bytes = copies.isEmpty ? nil : copies.encode()
-        wasFull = batch.count > Limits.deliveriesPerBatchMax / 2 || (bytes?.count ?? 0) > Self.fullByteCount
-        return bytes
+        sentCount += batch.count
+        return copies.isEmpty ? nil : copies.encode()
     }
 
     /// Notes what came of the batch.
@@ -77,6 +90,7 @@ struct Outbox: Sendable {
         guard !batch.isEmpty else { return }
         let settlements = zip(batch, results).map { Settlement($0, $1) }
         batch = []
-        if let refusal = RegionRefusal(try await home.change(.settle(region: region, settlements), through: log)) { throw refusal }
+        if let refusal = RegionRefusal(try await home.propose(.settle(region: region, settlements), through: log)) { throw refusal }
+        settledIndex = home.secrets.applier.appliedIndex
     }
 }

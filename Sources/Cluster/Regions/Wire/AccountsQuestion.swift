@@ -1,6 +1,5 @@
 internal import ByteCodec
 internal import OpenSSL
-internal import Secrets
 internal import SecretStore
 
 /// What the home of the accounts says to a region that it shares them with.
@@ -21,6 +20,8 @@ enum AccountsQuestion: OpenMessage, Sendable {
         case list = 3
         case store = 4
     }
+
+    func encode() -> SecretBytes { inWipedMemory() }
 
     func write(to writer: inout some ByteWriter) {
         switch self {

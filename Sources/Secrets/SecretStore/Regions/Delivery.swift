@@ -75,6 +75,8 @@ package struct PendingDelivery: Sendable {
     /// The secret's number: where the next batch goes on.
     package var number: UInt64
     package var copy: SecretCopy<EncryptedValue>
+    /// Whether no secret waits behind it.
+    package var isLast = true
     /// Position of the secret's last change.
     var position: UInt64
     /// Whether nothing more of the secret follows.

@@ -150,6 +150,17 @@ struct ReplicationRow: Equatable {
         self.replication = replication
     }
 
+    /// Without the name, which takes as long to check as the row does to open. Every write of a replicated secret comes here.
+    static func replication(decoding bytes: RawSpan) throws(DecodingFailure) -> SecretReplication {
+        try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(format)
+            _ = try reader.account()
+            try reader.skipField(max: Limits.nameBytesMax)
+            try reader.skipField(max: ARNSuffix.characterCount)
+            return try reader.replication()
+        }
+    }
+
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)

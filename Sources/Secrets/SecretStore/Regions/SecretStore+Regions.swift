@@ -36,6 +36,7 @@ extension SecretStore {
             guard try self.region(region, in: txn)?.isPaused != true else { return [] }
             var (deliveries, byteCount): ([PendingDelivery], Int) = ([], 0)
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
+                if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
                 guard deliveries.count < Limits.deliveriesPerBatchMax, byteCount < Limits.deliveryBytesMax else { return .stop }
                 guard let delivery = try delivery(of: row, number, to: region, in: txn) else { return .continue }
                 let size = delivery.copy.byteCount
@@ -126,7 +127,7 @@ extension SecretStore {
     /// Where else a secret is; nil for one that never was anywhere else.
     func replication(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> SecretReplication? {
         guard let plaintext = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else { return nil }
-        return try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes).replication }
+        return try decode(tables.replication) { try ReplicationRow.replication(decoding: plaintext.span.bytes) }
     }
 
     /// The same, with what waits to be delivered.

@@ -8,7 +8,7 @@ package protocol OpenMessage {
 
 extension OpenMessage {
     /// In memory of its own size, which is wiped when it is released.
-    package func encode() -> SecretBytes {
+    package func inWipedMemory() -> SecretBytes {
         var counter = ByteCounter()
         write(to: &counter)
         return SecretBytes(count: counter.count) { memory in
