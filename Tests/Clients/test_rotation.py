@@ -11,7 +11,9 @@ from support.functions import STEPS, Turn, command, make_role, policy, receive, 
 from support.node import new_name, new_token, new_value
 from support.operator import refusal as sentence
 from support.refusals import refusal
+from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.stages import labels, versions
+from support.waiting import wait_for
 
 UNFINISHED = "A previous rotation isn't complete. That rotation will be reattempted."
 
@@ -140,6 +142,27 @@ def test_what_is_no_schedule_sets_nothing(sm, secret, name, function, expression
     with refusal("InvalidParameterException", containing=["Invalid rotation schedule."]):
         sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"ScheduleExpression": expression})
     assert "RotationEnabled" not in sm.describe_secret(SecretId=name)
+
+
+def test_a_replica_follows_a_rotation_and_has_none_of_its_own(tmp_path, name, value):
+    regions = Regions(tmp_path)
+    try:
+        home, away, function = regions.home.client(), regions.away.client(), register(regions.home)
+        home.create_secret(Name=name, SecretString="old", AddReplicaRegions=[{"Region": AWAY}])
+        regions.wait_for_status(name, "InSync")
+        home.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 1})
+        play(regions.home, function, value)
+        wait_for(lambda: away.get_secret_value(SecretId=name)["SecretString"] == value, ARRIVES_SECONDS, "the new value")
+        here, there = home.describe_secret(SecretId=name), away.describe_secret(SecretId=name)
+        assert all(here[member] == there[member] for member in ("RotationEnabled", "RotationRules", "LastRotatedDate"))
+        assert "NextTryDate" not in rotation(regions.away, name)
+        for change in (away.rotate_secret, away.cancel_rotate_secret):
+            with refusal("InvalidParameterException", containing=["not permitted on a replica"]):
+                change(SecretId=name)
+        away.stop_replication_to_replica(SecretId=name)
+        assert rotation(regions.away, name)["State"] == "off"
+    finally:
+        regions.end()
 
 
 # ---------------------------------------------------------------- who may

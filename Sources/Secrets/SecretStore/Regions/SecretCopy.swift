@@ -34,6 +34,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         var policy: String?
         /// Those with labels, in the order in which they were written.
         package var versions: [Version]
+        var rotation: CopiedRotation?
     }
 
     package struct Version: Sendable {
@@ -84,7 +85,7 @@ extension SecretCopy {
                     SecretCopy<New>.Content(
                         request: content.request, claim: content.claim, promotion: content.promotion, siblings: content.siblings,
                         kmsKeyID: content.kmsKeyID, description: content.description, type: content.type, tags: content.tags, policy: content.policy,
-                        versions: try map(content.versions)))
+                        versions: try map(content.versions), rotation: content.rotation))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
             case .detached(let request): .detached(request: request)
@@ -123,6 +124,7 @@ extension ByteWriter {
             write(optional: content.tags) { $0.write(list: $1) { $0.write($1) } }
             write(optional: content.policy) { $0.write($1) }
             write(list: content.versions) { $0.write($1, writeValue) }
+            write(optional: content.rotation) { $0.write($1) }
         case .values(let versions):
             write(CopyTag.values.rawValue)
             write(list: versions) { $0.write($1, writeValue) }
@@ -161,7 +163,8 @@ extension ByteReader {
                     tags: try optional { reader throws(DecodingFailure) in
                         try reader.list(max: Limits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
                     },
-                    policy: try optionalText(max: Limits.policyBytesMax), versions: try copiedVersions(readValue)))
+                    policy: try optionalText(max: Limits.policyBytesMax), versions: try copiedVersions(readValue),
+                    rotation: try flag() ? try copiedRotation() : nil))
             // Nobody would find a version without a label.
             guard case .stored(let content) = change, content.versions.allSatisfy({ !$0.labels.isEmpty }) else { throw .unknownValue }
         case .values: change = .values(try copiedVersions(readValue))

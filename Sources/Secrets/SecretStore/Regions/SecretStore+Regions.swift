@@ -180,6 +180,7 @@ extension SecretStore {
                 request: replica.request, claim: replica.claim, kmsKeyID: replica.kmsKeyID, description: record.description, type: record.type,
                 tags: record.tags, policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: [])
             content.promotion = replication.promotion
+            content.rotation = try rotation(of: number, in: txn)?.copied
             for other in replication.replicas where other.region != region {
                 content.siblings.append(ReplicaRequest.Place(region: other.region, kmsKeyID: other.kmsKeyID))
             }

@@ -127,6 +127,7 @@ extension Transition {
         record.kmsKeyID = content.kmsKeyID ?? record.kmsKeyID
         try setVersions(of: &record, to: content.versions, in: &txn)
         let isPolicyNew = try setPolicy(content.policy, of: record.number, in: &txn)
+        try setRotation(content.rotation, ofReplica: record, in: &txn)
         if former == nil || hasMoved || record != known || isPolicyNew {
             if former != nil { record.touch(at: mutation.at) }
             try save(&record, replacing: former.map { SecretPlace($0) }, in: &txn)

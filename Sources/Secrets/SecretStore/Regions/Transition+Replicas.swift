@@ -92,6 +92,7 @@ extension Transition {
         var record = found
         let place = SecretPlace(record)
         record.touch(at: mutation.at)
+        try stopRotation(of: record, in: &txn)
         try save(&record, replacing: place, in: &txn)
         try save(replication, of: record.number, record.key, record.suffix, in: &txn)
     }

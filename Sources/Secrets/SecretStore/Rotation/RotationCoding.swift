@@ -51,7 +51,12 @@ extension ByteWriter {
         }
     }
 
-    mutating func write(_ settings: RotationSettings) {
+    mutating func write(_ copied: CopiedRotation) {
+        write(copied.settings)
+        write(optional: copied.lastRotatedAt) { $0.write($1) }
+    }
+
+    private mutating func write(_ settings: RotationSettings) {
         write(settings.function)
         write(optional: settings.rules) { $0.write($1) }
         write(settings.isEnabled)
@@ -111,7 +116,11 @@ extension ByteReader {
             })
     }
 
-    mutating func rotationSettings() throws(DecodingFailure) -> RotationSettings {
+    mutating func copiedRotation() throws(DecodingFailure) -> CopiedRotation {
+        CopiedRotation(settings: try rotationSettings(), lastRotatedAt: try flag() ? try timestamp() : nil)
+    }
+
+    private mutating func rotationSettings() throws(DecodingFailure) -> RotationSettings {
         RotationSettings(function: try functionText(), rules: try flag() ? try rules() : nil, isEnabled: try flag())
     }
 

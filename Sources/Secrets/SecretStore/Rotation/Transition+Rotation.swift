@@ -95,7 +95,8 @@ extension Transition {
 
     /// Called for every change of a secret.
     mutating func followInRotation(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard let old = try store.rotation(of: record.number, in: txn), record.replication?.primaryRegion == nil else { return }
+        guard let old = try store.rotation(of: record.number, in: txn) else { return }
+        guard try store.replication(of: record.number, in: txn)?.primaryRegion == nil else { return }
         var new = old
         new.follow(record, at: mutation.at)
         try save(new, of: record, replacing: old, in: &txn)
