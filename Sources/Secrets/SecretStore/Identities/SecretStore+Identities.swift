@@ -51,7 +51,8 @@ extension SecretStore {
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
         return SecretProtection(
             arn: arn(of: record), primaryRegion: try replication(of: record.number, in: txn)?.primaryRegion ?? scope.region, type: record.type,
-            tags: record.tags ?? [], policy: policy.map { String(decoding: $0, as: UTF8.self) })
+            tags: record.tags ?? [], policy: policy.map { String(decoding: $0, as: UTF8.self) },
+            rotationFunction: try rotation(of: record.number, in: txn)?.settings?.function)
     }
 
     private func firstSecret(in txn: borrowing ReadTransaction) throws -> SecretRecord? {
@@ -94,6 +95,7 @@ package struct SecretProtection: Equatable, Sendable {
     package var tags: [Tag]
     /// The text of the resource policy.
     package var policy: String?
+    package var rotationFunction: String?
 
     /// Of all that can change: the same for as long as a decision about the secret holds. `apply` compares it, so it never changes.
     package var fingerprint: Digest {
@@ -102,6 +104,7 @@ package struct SecretProtection: Equatable, Sendable {
         writer.write(optional: type) { $0.write($1) }
         writer.write(list: tags) { $0.write($1) }
         writer.write(optional: policy) { $0.write($1) }
+        writer.write(optional: rotationFunction) { $0.write($1) }
         return SHA256.hash(writer.span.bytes)
     }
 }

@@ -13,12 +13,14 @@ final class Protection: Sendable {
     /// nobody gets around it by adding the other.
     let tags: [String: String]
     let policy: Policy?
+    let rotationFunction: String?
 
     /// - Parameter policy: What the secret's own policy means.
     convenience init(_ stored: SecretProtection, _ policy: Policy?) {
         self.init(
             arn: stored.arn.description, account: stored.arn.account, region: stored.primaryRegion, type: stored.type,
-            tags: Dictionary(stored.tags.map { ($0.key.rawValue.lowercased(), $0.value) }, uniquingKeysWith: { older, _ in older }), policy: policy)
+            tags: Dictionary(stored.tags.map { ($0.key.rawValue.lowercased(), $0.value) }, uniquingKeysWith: { older, _ in older }), policy: policy,
+            rotationFunction: stored.rotationFunction)
     }
 
     /// That of a secret which is not there, as if it were, without tags and without a policy. Its suffix is one that wildcards cover and nobody can
@@ -27,10 +29,11 @@ final class Protection: Sendable {
         let (account, name) = (address.key.account, address.key.name.rawValue)
         self.init(
             arn: "arn:\(scope.partition):secretsmanager:\(scope.region):\(account):secret:\(name)-\(address.suffix?.rawValue ?? "??????")",
-            account: account, region: scope.region, type: nil, tags: [:], policy: nil)
+            account: account, region: scope.region, type: nil, tags: [:], policy: nil, rotationFunction: nil)
     }
 
-    private init(arn: String, account: AccountID, region: String, type: String?, tags: [String: String], policy: Policy?) {
+    private init(arn: String, account: AccountID, region: String, type: String?, tags: [String: String], policy: Policy?, rotationFunction: String?) {
+        self.rotationFunction = rotationFunction
         guard let name = ResourceName(arn: arn) else { preconditionFailure("the ARN of a secret is one") }
         (self.arn, self.name, self.account, self.region, self.type, self.tags, self.policy) = (arn, name, account, region, type, tags, policy)
     }

@@ -59,6 +59,7 @@ struct RequestFacts<Origin: RequestOrigin> {
         case .secretID: return protection.map { .text($0.arn) }
         case .secretPrimaryRegion: return protection.map { .text($0.region) }
         case .secretResourceType: return protection?.type.map { .text($0) }
+        case .allowedRotationFunction: return protection?.rotationFunction.map { .text($0) }
         case .kmsKeyARN: return kmsKey(input(.known(.kmsKeyID)))
         default: return nil
         }

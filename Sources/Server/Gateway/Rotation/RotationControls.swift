@@ -55,7 +55,7 @@ enum TestRotation: SecretOperation {
             guard var found, let account = try call.services.identities.current(record.account), let standing = Standing(principal, in: account) else {
                 throw .secretNotFound
             }
-            found.tags = record.tags ?? []
+            found.rotationFunction = function.arn.qualified
             var asked = call
             asked.principal = principal
             let check = try AccessCheck(asked, standing, on: call.resource, call.services.identities.compiled(found)) { _ in nil }
