@@ -36,10 +36,28 @@ struct Authorizer: Sendable {
                 return try perform(task, call)
             }
         }
-        if isUnlimited(call, on: task.resource) { return try task.perform(call) }
+        if isUnlimited(call, on: task.resource) { return try performAsRoot(task, call) }
         let claim = Claim(
             action: Action(call.endpoint.action), others: task.alsoNeeds, condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
         return try Attempt(authorizer: self, claim: claim, call: call, body: task.perform).run()
+    }
+
+    /// No policy has a say, but the key may have been disabled while this node was behind.
+    private func performAsRoot(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+        @Sendable func behindBarrier() throws(APIError) -> Reply<ByteBuffer> {
+            try call.current().flatMap { call throws(APIError) in
+                _ = try standing(of: call)
+                return try task.perform(call)
+            }
+        }
+        guard !call.endpoint.operation.isReadOnly, call.endpoint.service.name == Service.secretsManager.name else { return try behindBarrier() }
+        // A write of a secret saves that round: `apply` tells if the account is not as this node knows it.
+        var hopeful = call
+        hopeful.secrets.permit = Permit(accounts: [try standing(of: call).basis])
+        return try Reply.result { () throws(APIError) in try task.perform(hopeful) }.flatMap { result throws(APIError) in
+            if case .failure(.accessChanged) = result { return try behindBarrier() }
+            return .now(try result.get())
+        }
     }
 
     /// Reads one of several things that a call touches, such as a secret of a list, for a caller who may.
@@ -57,7 +75,6 @@ struct Authorizer: Sendable {
     /// - Returns: Nil when nothing is remembered that is good for this caller. Nobody is refused here: what is remembered of the secret's policy may
     ///   be old, and a refusal shall take as long as for a secret that is not there.
     func recall(_ plan: ReadPlan, _ call: Call, _ answer: () -> ByteBuffer?) throws(APIError) -> ByteBuffer? {
-        if isUnlimited(call, on: plan.resource) { return answer() }
         let index = applier.accessIndex
         if plan.isKnownReader(call.principal, at: index) {
             let body = answer()
@@ -71,9 +88,11 @@ struct Authorizer: Sendable {
     /// - Returns: Nil when what is known of the caller or the secret may be old.
     private func verdict(on plan: ReadPlan, _ call: Call) throws(APIError) -> AccessCheck.Verdict? {
         let lender = try directory.lender(to: call.principal)
-        guard let protection = plan.protection, let account = try directory.current(call.account), directory.isCurrent(account),
+        guard let account = try directory.current(call.account), directory.isCurrent(account),
             lender.map(directory.isCurrent) ?? true, let standing = try standings.standing(of: call.principal, in: account, lender: lender)
         else { return nil }
+        if isUnlimited(call, on: plan.resource) { return AccessCheck.Verdict(isAllowed: true, isLasting: true) }
+        guard let protection = plan.protection else { return nil }
         return try AccessCheck(call, standing, on: plan.resource, protection) { GetSecretValue.condition($0, of: plan.input) }
             .verdict(on: Self.reading)
     }

@@ -48,6 +48,27 @@ struct AccessRaceTests {
         #expect(try await service.stages("s").count == 1)
     }
 
+    @Test(arguments: [false, true])
+    func `a write of the root is done only if its key still counts`(_ isActive: Bool) async throws {
+        let (held, gate) = AsyncStream<@Sendable () -> Void>.makeStream()
+        let isHeld = Atomic<Bool>(false)
+        let service = try TestService { log in
+            InterposedLog(log) { _, _, goOn in
+                if isHeld.exchange(true, ordering: .relaxed) { goOn() } else { gate.yield(goOn) }
+                return nil
+            }
+        }
+        let key = try #require(try service.store.accessKey(TestService.accessKeyID))
+        async let answer = service.call("CreateSecret", json: #"{"Name":"s"}"#)
+        var waiting = held.makeAsyncIterator()
+        let goOn = try #require(await waiting.next())
+        let change = PutAccessKey(id: TestService.accessKeyID, wrappedSecret: key.wrappedSecret, isActive: isActive)
+        _ = await service.log.propose([mutation(.putAccessKey(change), in: service)])
+        goOn()
+        let body = try await answer.body
+        #expect(body.contains(isActive ? ":secret:s-" : "UnrecognizedClientException"))
+    }
+
     @Test func `tags and policies of other secrets hold no write up`() async throws {
         let (held, gate) = AsyncStream<@Sendable () -> Void>.makeStream()
         let putCount = Atomic<Int>(0)
