@@ -55,7 +55,8 @@ struct AWSSource: ImportSource {
                 json.member("VersionId", version)
             }
             guard answer.status == 200, let value = answer.value else { return .failure(Objection("cannot be read there: \(answer.refusal)")) }
-            imported[keyPath: labels.isEmpty ? \.history : \.versions].append(.init(id: version, labels: labels, value: value))
+            let read = ImportedSecret.Version(id: version, labels: labels, value: value)
+            if labels.isEmpty { imported.history.append(read) } else { imported.versions.append(read) }
         }
         return .success(imported)
     }

@@ -67,7 +67,7 @@ struct RotationCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Try rights, runner, network and login, and change no password.",
             discussion: "The function runs testSecret on a copy of the current value. The command ends with status 0 if all is well.")
-        private static let patience = Duration.seconds(20)
+        private static let patience = Swift.Duration.seconds(20)
 
         @Option(help: "Name or ARN of the function. (default: the one that rotates the secret)")
         var function: String?
