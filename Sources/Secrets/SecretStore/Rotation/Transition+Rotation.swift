@@ -33,6 +33,7 @@ extension Transition {
             new.giveUpTest(at: mutation.at)
             new.rotation.abandon("An operator has given it up.", at: mutation.at)
             new.record.detach(.pending)
+            version = nil
         case .wake(let token):
             guard let due = old.dueAt(secret: record.number), due <= mutation.at, let function = old.settings?.function else { return .done }
             if old.run == nil { new.rotation.begin(token, by: function, of: &new.record, at: mutation.at) } else { new.rotation.resume() }
