@@ -1,10 +1,13 @@
 """Programs in the runner's sandbox: good ones, and ones that misbehave."""
 from __future__ import annotations
 
+import io
 import os
+import stat
 import tempfile
 import textwrap
 import uuid
+import zipfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -14,7 +17,7 @@ from typing import Any
 import pytest
 
 from support.node import Node, new_name
-from support.runner import Account, Outcome, running, served, zipped
+from support.runner import Account, Outcome, running, served
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.xdist_group("programs of a runner")
@@ -31,6 +34,18 @@ answer() { curl -sS -o /dev/null --data-binary @- "$@" "$api/$id/response"; }
 def account(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Account]:
     with served(tmp_path_factory.mktemp("programs"), "--tmp-mib", 4, "--processes-max", 24, "--cache-mib", 1) as made:
         yield made
+
+
+def zipped(files: dict) -> bytes:
+    """A path as content makes a link; what begins with #! can be run."""
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w") as archive:
+        for name, text in files.items():
+            entry = zipfile.ZipInfo(name)
+            mode = stat.S_IFLNK | 0o777 if isinstance(text, Path) else stat.S_IFREG | (0o700 if text[:2] == "#!" else 0o600)
+            entry.external_attr = mode << 16
+            archive.writestr(entry, str(text) if isinstance(text, Path) else text, zipfile.ZIP_DEFLATED, 1)
+    return content.getvalue()
 
 
 def python(account: Account, body: str, event: Any = None, **options: Any) -> Outcome:

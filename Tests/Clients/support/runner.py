@@ -2,19 +2,17 @@
 from __future__ import annotations
 
 import base64
-import io
 import json
 import os
-import stat
 import subprocess
 import sys
-import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from support.functions import make_role, register
 from support.identities import document
 from support.node import MARKER, START_SECONDS, STOP_SECONDS, Node, executable, new_name, plain_environment
 from support.waiting import wait_for
@@ -90,18 +88,6 @@ def running(node_or_nodes: Any, directory: Path, *options: object, user: int | N
     assert not has_value, "a value is in the runner's log"
 
 
-def zipped(files: dict) -> bytes:
-    """A path as content makes a link; what begins with #! can be run."""
-    content = io.BytesIO()
-    with zipfile.ZipFile(content, "w") as archive:
-        for name, text in files.items():
-            entry = zipfile.ZipInfo(name)
-            mode = stat.S_IFLNK | 0o777 if isinstance(text, Path) else stat.S_IFREG | (0o700 if text[:2] == "#!" else 0o600)
-            entry.external_attr = mode << 16
-            archive.writestr(entry, str(text) if isinstance(text, Path) else text, zipfile.ZIP_DEFLATED, 1)
-    return content.getvalue()
-
-
 @dataclass
 class Outcome:
     error: str | None
@@ -119,18 +105,10 @@ class Account:
 
     def __init__(self, node: Node) -> None:
         self.node = node
-        self.secrets, self.functions, iam = node.client(), node.client(service="lambda"), node.client(service="iam")
-        trust = document("sts:AssumeRole", Principal={"Service": "lambda.amazonaws.com"})
-        role = iam.create_role(RoleName=new_name("role-"), AssumeRolePolicyDocument=trust)["Role"]
-        iam.put_role_policy(RoleName=role["RoleName"], PolicyName="secrets", PolicyDocument=document("secretsmanager:*", Resource="*"))
-        self.role = role["Arn"]
+        self.secrets, self.functions, self.role = node.client(), node.client(service="lambda"), make_role(node)
 
     def function(self, handler: str, code: bytes | None = None, *, runtime: str = "provided.al2023", timeout: int = 25, **variables: str) -> str:
-        arn = self.functions.create_function(
-            FunctionName=new_name("f-"), Role=self.role, Runtime=runtime, Handler=handler, Code={"ZipFile": code} if code else {}, Timeout=timeout,
-            Environment={"Variables": variables})["FunctionArn"]
-        self.functions.add_permission(FunctionName=arn, StatementId="s", Action="lambda:InvokeFunction", Principal="secretsmanager.amazonaws.com")
-        return arn
+        return register(self.node, handler, code=code, variables=variables, Role=self.role, Runtime=runtime, Timeout=timeout)
 
     def invoke(self, function: str, event: Any = None) -> Outcome:
         told = self.functions.invoke(FunctionName=function, Payload=json.dumps(event or {}), LogType="Tail")

@@ -1,3 +1,5 @@
+internal import Gateway
+
 /// Runs an invocation in the way that its function's handler names.
 struct FunctionKinds: Sendable {
     /// What is left of a claim for the report.
@@ -10,7 +12,7 @@ struct FunctionKinds: Sendable {
 
     func run(_ invocation: ClaimedInvocation) async -> FunctionOutcome {
         // A program's own time begins when it has been fetched and has started.
-        let isProgram = !invocation.handler.hasPrefix("conclave.")
+        let isProgram = !invocation.handler.hasPrefix(BuiltInFunction.prefix)
         let deadline = isProgram ? invocation.claimEnd - Self.reportTime : .now + .seconds(invocation.timeoutSeconds)
         do {
             return try await withDeadline(deadline, orThrow: invocation.timedOut) {
@@ -24,14 +26,14 @@ struct FunctionKinds: Sendable {
 
     private func runOwn(_ invocation: ClaimedInvocation) async throws -> FunctionOutcome {
         let recipe: any RotationRecipe
-        switch invocation.handler {
-        case "conclave.url": return try await urls.run(invocation)
-        case "conclave.generated": recipe = GeneratedRecipe()
-        case "conclave.postgresql-single-user": recipe = DatabaseRecipe(engine: .postgresql, users: .single, helper: helper)
-        case "conclave.postgresql-alternating-users": recipe = DatabaseRecipe(engine: .postgresql, users: .alternating, helper: helper)
-        case "conclave.mysql-single-user": recipe = DatabaseRecipe(engine: .mysql, users: .single, helper: helper)
-        case "conclave.mysql-alternating-users": recipe = DatabaseRecipe(engine: .mysql, users: .alternating, helper: helper)
-        default: throw FunctionFailure("Runtime.HandlerNotFound", "This runner has no function '\(invocation.handler)'.")
+        switch BuiltInFunction.allCases.first(where: { $0.handler == invocation.handler }) {
+        case .url: return try await urls.run(invocation)
+        case .generated: recipe = GeneratedRecipe()
+        case .postgreSQLSingleUser: recipe = DatabaseRecipe(engine: .postgresql, users: .single, helper: helper)
+        case .postgreSQLAlternatingUsers: recipe = DatabaseRecipe(engine: .postgresql, users: .alternating, helper: helper)
+        case .mySQLSingleUser: recipe = DatabaseRecipe(engine: .mysql, users: .single, helper: helper)
+        case .mySQLAlternatingUsers: recipe = DatabaseRecipe(engine: .mysql, users: .alternating, helper: helper)
+        case nil: throw FunctionFailure("Runtime.HandlerNotFound", "This runner has no function '\(invocation.handler)'.")
         }
         return FunctionOutcome(message: try await RotatingSecret(invocation, cluster: cluster).perform(recipe))
     }
