@@ -70,7 +70,7 @@ struct ClusterConnection: Sendable {
         try await send(.GET, uri, headers: headers, body: ByteBuffer())
     }
 
-    private func send(
+    func send(
         _ method: HTTPMethod, _ uri: String, headers: [(name: String, value: String)], body: ByteBuffer
     ) async throws(AgentFailure) -> ClusterAnswer {
         var head = HTTPRequestHead(version: .http1_1, method: method, uri: uri)
