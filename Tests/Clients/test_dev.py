@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from support.node import START_SECONDS, STOP_SECONDS, executable, plain_environment
+from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS, executable, plain_environment
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 
@@ -206,6 +206,23 @@ def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:
     wait_for(lambda: "the runner has ended" in running.text, START_SECONDS, "the news")
     assert running.end() == 0
     assert not (dev("--no-runner").environment_file.parent / "runner").exists()
+
+
+def test_a_region_that_follows_has_a_runner_with_the_key_of_its_home(tmp_path: Path) -> None:
+    def script(name: str, *arguments: str) -> None:
+        environment = plain_environment(CONCLAVE_STATE_DIR=str(tmp_path), CONCLAVE_VENV=str(TOOLS.parent), CONCLAVE_BINARY=executable())
+        subprocess.run([REPOSITORY / "Cluster" / name, *arguments], env=environment, stdin=subprocess.DEVNULL, check=True, timeout=170)
+
+    folders = [tmp_path / region / "runner" for region in ("us-east-1", "eu-west-1")]
+    try:
+        script("up", "--nodes", "1", "--region", "us-east-1", "--region", "eu-west-1")
+        runners = [int((folder / "pid").read_text()) for folder in folders]
+        wait_for(lambda: all("running functions" in (folder / "log").read_text() for folder in folders), START_SECONDS, "both runners")
+        keys = len({(folder / "credentials").read_text() for folder in folders})
+        assert keys == 1
+    finally:
+        script("down")
+    assert not any(map(runs, runners))
 
 
 def test_other_peoples_directories_are_left_alone(tmp_path: Path) -> None:

@@ -128,10 +128,10 @@ struct LocalCluster {
     }
 
     /// Those of all regions, whose nodes may be down now.
-    private var knownPorts: LocalPorts {
-        let directory = folder + "/.."
-        let regions = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-        return LocalPorts(taken: Set(regions.flatMap { Self.nodes(in: "\(directory)/\($0)").flatMap(\.ports) }))
+    private var knownPorts: LocalPorts { LocalPorts(taken: Set(regionFolders.flatMap { Self.nodes(in: $0).flatMap(\.ports) })) }
+
+    private var regionFolders: [String] {
+        ((try? FileManager.default.contentsOfDirectory(atPath: folder + "/..")) ?? []).map { "\(folder)/../\($0)" }
     }
 
     private mutating func startMembers() throws {
@@ -195,7 +195,8 @@ struct LocalCluster {
             let endpoints = try endpoints()
             try DurableFile.makeDirectory(runner.folder)
             let user = RunnerUser(endpoint: endpoints[0], authoritiesFile: authoritiesFile, region: region)
-            try await user.provideKey(in: runner.credentialsFile, root: try environment.rootKey())
+            let others = regionFolders.map { LocalRunner(in: $0, isTied: false).credentialsFile }
+            try await user.provideKey(in: runner.credentialsFile, others: others, root: try environment.rootKey())
             let place = ["--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle", authoritiesFile]
             try await runner.run(with: place + options)
         } catch { FileHandles.say("no runner of functions was started, so no secret rotates: \(error)") }

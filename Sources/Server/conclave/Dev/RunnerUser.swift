@@ -14,13 +14,12 @@ struct RunnerUser {
     let region: String
 
     /// Makes user and key, unless the file has a key that the cluster knows.
-    func provideKey(in file: String, root: AccessCredentials?) async throws {
-        if let key = try? AgentIdentity.profile("default", file: file).userCredentials(),
-            try await ask("sts", [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")], as: key).status == 200
-        {
-            return
-        }
-        guard let root else { throw AgentFailure("the file 'env' has no key") }
+    ///
+    /// - Parameter others: The files of other regions. Where accounts are shared, the key of one works in all, and only their home can make one.
+    func provideKey(in file: String, others: [String], root: AccessCredentials?) async throws {
+        if let key = Self.key(in: file), try await account(of: key) != nil { return }
+        guard let root, let account = try await account(of: root) else { throw AgentFailure("the file 'env' has no key that works") }
+        for key in others.compactMap(Self.key) where try await self.account(of: key) == account { return try Self.write(key, to: file) }
         try await iam("CreateUser", as: root)
         try await iam("PutUserPolicy", [("PolicyName", "run-functions"), ("PolicyDocument", Self.policy)], as: root)
         // Its secret is lost, and a user has two keys at most.
@@ -31,8 +30,19 @@ struct RunnerUser {
         guard let id = made.text("AccessKeyId"), let secret = made.secret("SecretAccessKey") else {
             throw AgentFailure("the answer of \(endpoint.url) holds no key")
         }
-        let text = SecretBytes("[default]\naws_access_key_id = \(id)\naws_secret_access_key = ", secret, "\n")
+        try Self.write(AccessCredentials(accessKeyID: id, secret: secret), to: file)
+    }
+
+    private static func key(in file: String) -> AccessCredentials? { try? AgentIdentity.profile("default", file: file).userCredentials() }
+
+    private static func write(_ key: AccessCredentials, to file: String) throws {
+        let text = SecretBytes("[default]\naws_access_key_id = \(key.accessKeyID)\naws_secret_access_key = ", key.secret, "\n")
         try PrivateFile.write(text.bytes, to: file)
+    }
+
+    /// Nil for a key that the cluster refuses.
+    private func account(of key: AccessCredentials) async throws -> String? {
+        XMLAnswer(body: try await ask("sts", [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")], as: key).body).text("Account")
     }
 
     @discardableResult
