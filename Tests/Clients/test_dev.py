@@ -194,11 +194,11 @@ def test_a_runner_comes_and_goes_with_the_cluster(dev: Callable[..., Dev], tmp_p
     (first.environment_file.parent / "runner" / "credentials").unlink()
 
     second = dev("--directory", tmp_path / "kept")
+    shown = second.shell("export AWS_ENDPOINT_URL_LAMBDA=nowhere", second.lines[0], f"python -c {shlex.quote(INVOKE)}")
+    assert shown.split() == ["Function.InvalidEvent", "1"]
     crashed = second.runner
     os.kill(crashed, signal.SIGKILL)
     wait_for(lambda: second.runner != crashed, START_SECONDS, "the runner to be started again")
-    shown = second.shell("export AWS_ENDPOINT_URL_LAMBDA=nowhere", second.lines[0], f"python -c {shlex.quote(INVOKE)}")
-    assert shown.split() == ["Function.InvalidEvent", "1"]
 
 
 def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:

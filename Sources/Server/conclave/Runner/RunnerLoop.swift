@@ -10,7 +10,7 @@ struct RunnerLoop: Sendable {
     /// Short, because a stop waits for the call: one that is given up may still claim what nobody would run.
     private static let waitSeconds: Int64 = 1
     /// For the report of an invocation that the stop has ended.
-    private static let lastReportPatience = Swift.Duration.seconds(2)
+    private static let lastReportPatience = Swift.Duration.seconds(5)
 
     let cluster: RunnerClient
     let functions: FunctionKinds
