@@ -124,8 +124,9 @@ def use(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
 def use_runner(runner: Container, node: Container, key: dict, tmp_path: Path) -> None:
     """It runs a function. `key` is the root's, which these runners have too."""
     node.client(key, tmp_path / "ca.pem").create_secret(Name="token", SecretString=new_value())
-    runner.run("function", "create", "generate", "--kind", "generated", "--secret", "token")
-    runner.run("rotation", "check", "token", "--function", "generate")
+    one_node = ("--endpoint-url", f"https://{node.host}:{API}")
+    runner.run("function", "create", "generate", "--kind", "generated", "--secret", "token", *one_node)
+    runner.run("rotation", "check", "token", "--function", "generate", *one_node)
 
 
 def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:

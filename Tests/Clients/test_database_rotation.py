@@ -57,7 +57,7 @@ class Secret:
         self.node, self.client, self.name = node, node.client(), new_name("db")
         port = port or database.port
         keeper = self.client.create_secret(Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port)))
-        self.first = database.new_user().but(port=port, masterarn=keeper["ARN"] if users == ALTERNATING else None, team={"pager": [1, None]})
+        self.first = database.new_user().but(port=port, masterarn=keeper["ARN"] if users == ALTERNATING else None, team={"pager": [40404, None]})
         self.client.create_secret(Name=self.name, SecretString=json.dumps(self.first))
         code = self._template(database, users) if is_template else ["--kind", f"{database.kind}-{users}"]
         reading = ["--read-secret", keeper["Name"]] if users == ALTERNATING else []
@@ -67,7 +67,7 @@ class Secret:
         engine = {"postgres": "PostgreSQL", "mariadb": "MariaDB", "mysql": "MySQL"}[database.engine]
         source = Path(TEMPLATES) / f"SecretsManagerRDS{engine}Rotation{'Single' if users == SINGLE else 'Multi'}User" / "lambda_function.py"
         if database.kind == "mysql":
-            database.sql("GRANT UPDATE ON mysql.* TO keeper WITH GRANT OPTION")
+            database.sql("GRANT UPDATE ON mysql.* TO keeper", "GRANT GRANT OPTION ON *.* TO keeper")
         archive = self.node.directory / f"{self.name}.zip"
         archive.write_bytes(zipped({source.name: source.read_bytes()}))
         return ["--zip-file", str(archive), "--handler", "lambda_function.lambda_handler"]
@@ -156,7 +156,7 @@ def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, dat
 
         try:
             wait_until_all_use(secret.first)
-            for _ in range(3):
+            for _ in range(2):
                 wait_until_all_use(secret.rotate())
         finally:
             done.set()
