@@ -112,6 +112,17 @@ def test_identities_that_a_region_has_stay_until_its_operator_gives_them_up(regi
     until(["theirs"], users)
 
 
+def test_the_longest_user_arrives_and_a_longer_one_is_refused(regions):
+    iam, user = regions.home.client(service="iam"), new_reader(regions.home)["UserName"]
+    policy = document("*", Resource="*")
+    # A line end takes two bytes in the user's row.
+    iam.put_user_policy(UserName=user, PolicyName="long", PolicyDocument=policy.replace(" ", "\n" * 130_000, 1))
+    with pytest.raises(ClientError, match="LimitExceeded"):
+        iam.put_user_policy(UserName=user, PolicyName="more", PolicyDocument=policy.replace(" ", "\n" * 500, 1))
+    until("ResourceNotFoundException", read, regions.away, new_reader(regions.home), "x")
+    assert regions.away.client(service="iam").list_user_policies(UserName=user)["PolicyNames"] == ["long"]
+
+
 def test_there_is_one_home(regions):
     for node, *arguments in ((regions.away, "share", THIRD), (regions.away, "follow", THIRD), (regions.home, "follow", AWAY)):
         assert f"region '{HOME}' is home" in refusal(conclave("region", "accounts", *arguments, "--data-dir", node.data))

@@ -52,6 +52,8 @@ struct DistantAccount: Sendable {
 
     private mutating func compare(_ store: SecretStore, _ own: [StoredAccessKey]) throws {
         let changed = try changedRows(store)
+        // An earlier release may have written one that is a little longer. Sent again and again, it would hold up the secrets too.
+        guard changed.allSatisfy(\.fitsEntry) else { throw DecodingFailure.limitExceeded }
         let keys = own.filter { key in rootKeys[key.id].map { $0 && !key.isActive } ?? true }
         guard !isThere || !changed.isEmpty || !keys.isEmpty else { return }
         isThere = true

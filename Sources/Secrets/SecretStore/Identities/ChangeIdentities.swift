@@ -15,6 +15,9 @@ package struct ChangeIdentities: Equatable, Sendable {
             self.key = key
             self.content = content
         }
+
+        /// An entry of the log takes 256 KiB, here and in a region that shares the account.
+        package var fitsEntry: Bool { key.count + (content?.count ?? 0) <= 255 << 10 }
     }
 
     /// The account as the proposer knew it.

@@ -46,6 +46,9 @@ extension Call {
             }
             let rows = identities.takeChanges().map { ChangeIdentities.Row(key: $0.key, content: $0.content) }
             guard !rows.isEmpty else { return .now(output) }
+            guard rows.allSatisfy(\.fitsEntry) else {
+                throw APIError(.identity(.limitExceeded), "The policy documents of this entity are too long together. Remove white space from them.")
+            }
             return try secrets.propose(.changeIdentities(ChangeIdentities(basis: account.basis, rows: rows))).flatMap { outcome throws(APIError) in
                 guard case .failed(let failure) = outcome else { return .now(output) }
                 // The caller's rights are part of the account, so they are decided anew, too.
