@@ -1,6 +1,7 @@
 """Three regions that share their accounts: keys that work everywhere, the AWS CLI, and the loss of the home."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import subprocess
@@ -79,7 +80,8 @@ def test_a_key_works_where_the_replica_is_until_it_is_taken_away(regions, name, 
             node.client(service="iam").create_user(UserName="x")
     assert f"region {HOME} is home" in refusal(conclave("account", "disable", ACCOUNT, "--data-dir", regions.away.data))
     for path in regions.directory.rglob("*"):
-        assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), f"the secret of a key is in {path}"
+        with contextlib.suppress(FileNotFoundError):
+            assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), f"the secret of a key is in {path}"
     regions.home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     for node in regions.nodes:
         until("UnrecognizedClientException", read, node, key, name)

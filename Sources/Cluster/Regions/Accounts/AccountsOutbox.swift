@@ -15,7 +15,7 @@ struct AccountsOutbox: Sendable {
     private var announced: AccountsHome?
     /// Nil if the region does not follow.
     private var theirs: [AccountID: DistantAccount]?
-    /// Contested there, or damaged here. They wait for the next session.
+    /// Contested there. They wait for the next session.
     private var skipped: Set<AccountID> = []
     /// Those still to be looked at in this round, each with its root keys.
     private var round: ArraySlice<(account: AccountID, rootKeys: [StoredAccessKey])> = []
@@ -36,6 +36,8 @@ struct AccountsOutbox: Sendable {
     }
 
     var awaitsAnswer: Bool { awaited != nil }
+    /// Whether the region follows, and has not heard of the last change.
+    var isBehind: Bool { theirs != nil && roundIndex != cluster.secrets.applier.accountIndex }
 
     /// - Parameter mayBegin: Whether another round may begin. Secrets have their turn between two.
     /// - Returns: Nil when nothing is left to ask.
@@ -69,7 +71,8 @@ struct AccountsOutbox: Sendable {
             do {
                 if let question = try theirs?[account, default: DistantAccount(account)].next(in: store, rootKeys: rootKeys) { return question }
             } catch {
-                skipped.insert(account)
+                // The next round compares it anew.
+                theirs?[account] = nil
                 cluster.logger.error("an account cannot be read for another region", metadata: ["account": "\(account)", "error": "\(error)"])
             }
             round.removeFirst()

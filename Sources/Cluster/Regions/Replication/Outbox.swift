@@ -88,7 +88,8 @@ struct Outbox: Sendable {
         let results = try [DeliveryResult](decoding: answer)
         guard results.count == batch.count else { throw DecodingFailure.unknownValue }
         guard !batch.isEmpty else { return }
-        let settlements = zip(batch, results).map { Settlement($0, $1) }
+        // A replica that has overtaken its account is sent again.
+        let settlements = zip(batch, results).filter { $1 != .noAccount || !accounts.isBehind }.map { Settlement($0, $1) }
         batch = []
         if let refusal = RegionRefusal(try await home.propose(.settle(region: region, settlements), through: log)) { throw refusal }
         settledIndex = home.secrets.applier.appliedIndex

@@ -86,6 +86,8 @@ final class RegionGuest: Sendable {
         // One question at a time: nobody else changes it meanwhile.
         guard var outbox = outbox.withLock({ $0 }) else { throw RegionRefusal.sessionEnded }
         try await outbox.settle(answer)
+        // A node that is cut off from its own cluster must not look as if nothing had changed.
+        try await home.catchUp()
         let deadline = ContinuousClock.now + Self.fetchPatience
         var batch: Delivery?
         while batch == nil, ContinuousClock.now < deadline, let record = try home.store.region(region) {

@@ -57,8 +57,8 @@ extension SecretStore {
             var highest = paired.reduce(home?.promotion ?? 0) { max($0, $1.promotion?.number ?? 0) }
             var others = Set(plan.movesHome ? home?.followers ?? [] : [])
             try forEachReplication(in: txn) { row in
-                highest = max(highest, row.replication.promotion)
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
+                highest = max(highest, origin.promotion)
                 plan.replicas.append((row.key.account, SecretReference(name: row.key.name, suffix: row.suffix)))
                 others.formUnion(origin.siblings.map(\.region))
             }

@@ -60,6 +60,8 @@ extension Transition {
         let theirs = Rank(promotion: content.promotion, region: region)
         if case .superseded(var successor, let promotion)? = replication {
             if content.claim == .succeed, theirs > Rank(promotion: promotion, region: successor.region) {
+                // What the first one was sent says nothing of this one.
+                if successor.region != region { successor.valuesThrough = nil }
                 successor.region = region
                 try move(found, to: .superseded(by: successor, promotion: content.promotion), in: &txn)
             }
@@ -100,7 +102,8 @@ extension Transition {
         // The same secret, whose primary was in a third region: this one has taken over from that.
         var hasMoved = false
         if case .replica(let known)? = replication, known.region != region, found?.suffix == suffix {
-            hasMoved = content.claim == .succeed ? origin.rank > known.rank : content.claim == .replace && origin.promotion >= known.promotion
+            let wasPromoted = origin.promotion > 0 && origin.rank > known.rank && known.siblings.contains { $0.region == region }
+            hasMoved = wasPromoted && content.claim != .none
         }
         let isReplica = hasMoved || replication?.isReplica(of: region) == true || replication?.successor?.region == region
         if found != nil, !isReplica {

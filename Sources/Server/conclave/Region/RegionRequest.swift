@@ -39,7 +39,7 @@ struct RegionReturn: Codable, Sendable {
 
     var text: String {
         let count = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
-        let identities = accounts.map { "The users, roles, policies and keys of the account \($0) will be as region \(region) has them.\n" }.joined()
+        let identities = accounts.map { "The users, roles and policies of the account \($0) will be as region \(region) has them.\n" }.joined()
         if isDone { return "\(count) here will follow region \(region).\n" + identities }
         let rows = secrets.map { [$0.account, $0.name, $0.lostVersions.isEmpty ? "-" : $0.lostVersions.joined(separator: ", ")] }
         return TextTable.text(["ACCOUNT", "SECRET", "NEVER ARRIVED"], rows) + """

@@ -74,6 +74,14 @@ struct PromotionTests {
         #expect(try c.content("s") == b.content("s"))
     }
 
+    @Test("a region that has only detached its replica takes no other region's")
+    func detached() throws {
+        try b.apply(.promote(.of("s")))
+        try b.apply(.addReplicas(.of("s"), ReplicaRequest([.init(region: "c")], isForced: true)))
+        try Delivery.all(from: b, to: c)
+        #expect(try c.replication("s")?.primaryRegion == "a")
+    }
+
     @Test("a region that was not paired is named in the plan, and follows by force")
     func unpaired() throws {
         try b.apply(.remove(region: "c"))

@@ -15,7 +15,9 @@ package struct AccountsHome: Equatable, Sendable {
     var rank: Rank { Rank(promotion: promotion, region: region) }
 
     /// Whether a region that says so of itself is home: it is this one, or has taken over by a higher promotion.
-    package func givesWay(to other: AccountsHome) -> Bool { other.region == region || followers.contains(other.region) && other.rank > rank }
+    package func givesWay(to other: AccountsHome) -> Bool {
+        other.region == region || followers.contains(other.region) && other.promotion > 0 && other.rank > rank
+    }
 
     func encode() -> [UInt8] {
         var writer = [Self.format]
