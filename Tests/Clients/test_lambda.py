@@ -148,6 +148,8 @@ def test_events(node, functions):
     arn = register(node)
     with refusal("InvalidRequestContentException"):
         functions.invoke(FunctionName=arn, Payload="{")
+    with refusal("InvalidParameterValueException", containing=["from rotations alone"]):
+        functions.invoke(FunctionName=arn, Payload='{"Step": "finishSecret"}')
     with refusal("RequestEntityTooLargeException", status=413):
         functions.invoke(FunctionName=arn, Payload=json.dumps("x" * 200_000))
     assert functions.invoke(FunctionName=arn, InvocationType="Event")["StatusCode"] == 202

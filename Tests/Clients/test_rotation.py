@@ -201,13 +201,21 @@ def test_the_caller_must_be_allowed_to_invoke_also_the_stored_function(node, nam
 def test_the_permission_of_the_function_counts_at_each_step(node, sm, name, function, token):
     functions = node.client(service="lambda")
     other = sm.create_secret(Name=new_name())["ARN"]
-    functions.remove_permission(FunctionName=function, StatementId="rotation")
+    functions.remove_permission(FunctionName=function, StatementId="for-rotation")
     functions.add_permission(FunctionName=function, StatementId="one", Action="lambda:*", Principal="secretsmanager.amazonaws.com", SourceArn=other)
     assert not receive(node, function)
     assert "cannot invoke" in wait_for_event(node, name, token, "stepFailed")["Detail"]
     with refusal("AccessDeniedException", containing=["Secrets Manager cannot invoke"]):
         sm.rotate_secret(SecretId=name, ClientRequestToken=token)
     sm.rotate_secret(SecretId=other, RotationLambdaARN=function)
+
+
+def test_a_function_that_may_not_read_the_value_cannot_guess_it(node, sm, secret, name, value):
+    function = register(node, Role=make_role(node, "secretsmanager:DescribeSecret"))
+    token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
+    Turn(node, function).end(error=f"guess {value}")
+    said = wait_for_event(node, name, token, "stepFailed")["Detail"]
+    assert "secretsmanager:GetSecretValue" in said and "guess" not in said
 
 
 def test_a_policy_that_changes_meanwhile_counts(node, sm, name, function, token):

@@ -77,6 +77,7 @@ def test_each_secret_is_rotated_once_a_period_across_three_leaders(cluster: Clus
 
     with running(cluster, tmp_path), ThreadPoolExecutor(4) as pool:
         list(pool.map(prepare, names))
+        wait_for(lambda: min(last_periods()), 300, "the first rotations", every=0.5)
         first = int(time.time() // period) + 1
         for number in range(first, first + 3):
             wait_for(lambda number=number: max(last_periods()) >= number, period + 120, "the rotations of a period to begin", every=0.5)

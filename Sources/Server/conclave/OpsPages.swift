@@ -84,7 +84,7 @@ struct OpsPages: Sendable {
 
     private func addRotations(to page: inout MetricsPage) {
         guard let troubles = try? store.rotationTroubles(at: WallClock.now) else { return }
-        page.add("conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, and is tried again.", troubles.failing)
+        page.add("conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or stands still.", troubles.failing)
         page.add("conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.", troubles.overdue)
     }
 

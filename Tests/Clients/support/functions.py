@@ -43,7 +43,7 @@ def register(node: Any, handler: str = "conclave.generated", *, code: bytes | No
     members["Role"] = members.get("Role") or make_role(node)
     made = functions.create_function(Handler=handler, Code={"ZipFile": code} if code else {}, Environment={"Variables": variables or {}}, **members)
     functions.add_permission(
-        FunctionName=made["FunctionArn"], StatementId="rotation", Action="lambda:InvokeFunction", Principal="secretsmanager.amazonaws.com")
+        FunctionName=made["FunctionArn"], StatementId="for-rotation", Action="lambda:InvokeFunction", Principal="secretsmanager.amazonaws.com")
     return made["FunctionArn"]
 
 

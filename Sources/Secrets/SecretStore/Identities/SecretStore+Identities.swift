@@ -104,7 +104,7 @@ package struct SecretProtection: Equatable, Sendable {
         writer.write(optional: type) { $0.write($1) }
         writer.write(list: tags) { $0.write($1) }
         writer.write(optional: policy) { $0.write($1) }
-        writer.write(optional: rotationFunction) { $0.write($1) }
+        if let rotationFunction { writer.write(rotationFunction) }
         return SHA256.hash(writer.span.bytes)
     }
 }

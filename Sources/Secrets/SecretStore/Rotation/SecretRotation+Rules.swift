@@ -109,6 +109,8 @@ extension RotationRun {
 }
 
 extension SecretRecord {
-    /// The version that has AWSPENDING without AWSCURRENT.
-    var unfinishedVersion: VersionID? { version(labelled: .pending).flatMap { $0.labels.contains(.current) ? nil : $0.id } }
+    /// The version that has AWSPENDING, unless it is or was the current one: a password that somebody took back must not return.
+    var unfinishedVersion: VersionID? {
+        version(labelled: .pending).flatMap { $0.labels.contains(.current) || $0.labels.contains(.previous) ? nil : $0.id }
+    }
 }

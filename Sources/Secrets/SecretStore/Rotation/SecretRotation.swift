@@ -89,11 +89,13 @@ package final class ShownRotation: Equatable, Sendable {
     package let settings: RotationSettings?
     package let lastRotatedAt: Timestamp?
     package let nextAt: Timestamp?
+    package let isTested: Bool
     /// The version that has AWSPENDING and no value yet.
     package let emptyVersion: SecretVersion?
 
     package init(_ rotation: SecretRotation) {
         (settings, lastRotatedAt, nextAt) = (rotation.settings, rotation.lastRotatedAt, rotation.window?.upperBound)
+        isTested = rotation.run?.isTest == true
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }
             return SecretVersion(id: run.token, createdAt: run.startedAt, labels: [.pending], kind: .binary, fingerprint: SHA256.hash(RawSpan()), valueNumber: 0)

@@ -11,10 +11,19 @@ package struct RotationReport: Sendable {
 
 /// How many rotations need somebody to look at them.
 package struct RotationTroubles: Sendable {
-    /// A step has failed, and no later try has come to the end.
+    /// See ``SecretRotation/isFailing(at:)``.
     package var failing = 0
     /// The window has closed without a rotation.
     package var overdue = 0
+}
+
+extension SecretRotation {
+    /// Whether a rotation has failed, stands still, or was given up when the database had its password already.
+    fileprivate func isFailing(at now: Timestamp) -> Bool {
+        guard settings?.isEnabled == true, let last = events.last else { return false }
+        if let run, !run.isTest { return run.failureCount > 0 || last.at.adding(milliseconds: Limits.invocationWaitMilliseconds) < now }
+        return events.reversed().prefix { $0.kind != .succeeded && $0.kind != .testSucceeded }.contains { $0.kind == .stepDone && $0.step == .setSecret }
+    }
 }
 
 extension SecretStore {
@@ -32,7 +41,7 @@ extension SecretStore {
             var troubles = RotationTroubles()
             try tables.rotations.raw.forEach(in: txn) { key, sealed in
                 let rotation = try rotation(in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
-                if let run = rotation.run, run.failureCount > 0, run.phase != .paused { troubles.failing += 1 }
+                if rotation.isFailing(at: now) { troubles.failing += 1 }
                 if let window = rotation.window, window.upperBound < now { troubles.overdue += 1 }
                 return .continue
             }

@@ -15,7 +15,9 @@ final class InputBudget: Sendable {
 
     /// Takes `byteCount` bytes, unless that would be too much in all.
     func take(_ byteCount: Int) -> Bool {
-        if used.add(byteCount, ordering: .relaxed).newValue <= byteCountMax { return true }
+        // The code of functions, or what claims to be that, leaves a quarter for everybody else.
+        let limit = byteCount > 4 * HTTPLimits.bodyBytesMax ? byteCountMax / 4 * 3 : byteCountMax
+        if used.add(byteCount, ordering: .relaxed).newValue <= limit { return true }
         give(byteCount)
         return false
     }

@@ -52,6 +52,13 @@ extension Call {
         return arn
     }
 
+    /// For tidying up, which is done whatever has become of the caller's rights.
+    var withoutPermit: Call {
+        var call = self
+        call.secrets.permit = nil
+        return call
+    }
+
     /// Runs a query that sees everything that was acknowledged before this call, and what the call itself has written.
     func read<Value: Sendable>(_ query: @escaping @Sendable (SecretStore) throws -> Value) throws(APIError) -> Reply<Value> {
         try awsErrors { () throws(SecretsFailure) in try secrets.read(nil, query) }

@@ -51,7 +51,7 @@ enum CreateFunction: FunctionOperation {
             try input.settings.apply(to: &function, hasCode: input.code.zip != nil, call)
             try function.add(input.tags)
             if let architecture = input.architecture { function.content.architecture = architecture }
-            return try input.code.upload(call).flatMap { [function] giveCode throws(APIError) in
+            return try input.code.upload(call) { [function] giveCode throws(APIError) in
                 var function = function
                 giveCode(&function)
                 return try call.propose(.put(name: arn.key.name, known: nil, function.stored)).map { [function] _ in function }
@@ -90,7 +90,7 @@ enum UpdateFunctionCode: FunctionOperation {
         return try call.function().flatMap { function throws(APIError) in
             try function.check(revision: input.revision)
             if input.isDryRun { return .now(function) }
-            return try input.code.upload(call).flatMap { giveCode throws(APIError) in
+            return try input.code.upload(call) { giveCode throws(APIError) in
                 try call.changeFunction(ifAt: input.revision) { function in
                     giveCode(&function)
                     if let architecture = input.architecture { function.content.architecture = architecture }

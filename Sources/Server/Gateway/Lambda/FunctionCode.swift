@@ -12,6 +12,8 @@ struct FunctionCode: InputStructure {
     /// So many parts are proposed at once: other writes get their turn between them.
     private static let partsAtOnce = 8
 
+    typealias Gift = @Sendable (inout LambdaFunction) -> Void
+
     let zip: SecretBytes?
 
     init(reading members: inout Members) { zip = members.optional("ZipFile", SecretBlobShape(length: 0...Int.max)) }
@@ -33,8 +35,10 @@ struct FunctionCode: InputStructure {
 
     /// Stores the code of the function that the call touches, if the account has room for both.
     ///
-    /// - Returns: What gives a function that code.
-    func upload(_ call: Call) throws(APIError) -> Reply<@Sendable (inout LambdaFunction) -> Void> {
+    /// - Parameter store: Gets what gives a function that code, and stores the function. If that fails, the code goes again.
+    func upload(
+        _ call: Call, then store: @escaping @Sendable (@escaping Gift) throws(APIError) -> Reply<LambdaFunction>
+    ) throws(APIError) -> Reply<LambdaFunction> {
         let key = call.functionARN.key
         let zip = zip ?? SecretBytes(count: 0) { _ in }
         let partByteCount = Limits.functionPayloadBytesMax
@@ -46,12 +50,16 @@ struct FunctionCode: InputStructure {
             }
             let id = CodeID(partCount: UInt16((zip.count + partByteCount - 1) / partByteCount), at: call.now)
             let hash = PageTokens.base64(SHA256.hash(zip.bytes).bytes)
-            return try Self.put(zip, as: id, from: 0, call).map { _ in
-                { function in
-                    function.code = id.partCount > 0 ? id : nil
-                    (function.content.codeByteCount, function.content.codeHash) = (Int64(zip.count), hash)
-                    function.content.changedAt = call.millisecond
-                }
+            let give: Gift = { function in
+                function.code = id.partCount > 0 ? id : nil
+                (function.content.codeByteCount, function.content.codeHash) = (Int64(zip.count), hash)
+                function.content.changedAt = call.millisecond
+            }
+            return try Reply<LambdaFunction>.result { () throws(APIError) in
+                try Self.put(zip, as: id, from: 0, call).flatMap { _ throws(APIError) in try store(give) }
+            }.map { result throws(APIError) in
+                if case .failure = result { _ = try call.withoutPermit.propose(.dropUpload(id)) }
+                return try result.get()
             }
         }
     }

@@ -6,7 +6,7 @@ internal import SecretStore
 struct FunctionPermission: Codable, InputStructure {
     static let id = StringShape(1...100, pattern: Pattern("([a-zA-Z0-9-_.]+)", of: CharacterSet128(CharacterSet128.alphanumerics + "-_.")))
 
-    let id: String
+    var id: String
     let action: String
     var principal: String
     let sourceARN: String?
@@ -51,7 +51,14 @@ extension LambdaFunction {
         }
     }
 
-    var policy: Policy? { content.permissions.isEmpty ? nil : try? Policy(stored: policyText, for: .resource) }
+    /// Nil if there is none, or it has no meaning.
+    var policy: Policy? {
+        guard !content.permissions.isEmpty else { return nil }
+        var numbered = self
+        // Lambda takes ids of statements that no other policy may have.
+        for index in content.permissions.indices { numbered.content.permissions[index].id = "\(index)" }
+        return try? Policy(numbered.policyText, for: .resource)
+    }
 
     /// Whether Secrets Manager may invoke it for that secret.
     func mayRotate(_ secret: SecretARN) -> Bool {
@@ -122,7 +129,7 @@ enum AddPermission: FunctionOperation {
             throw APIError(
                 .lambda(.policyLengthExceeded), "The final policy size (\(text.utf8.count)) is bigger than the limit (\(policyByteCountMax)).")
         }
-        guard (try? Policy(text, for: .resource)) != nil else {
+        guard function.policy != nil else {
             throw .invalidValue("The provided principal was invalid. Please check the principal and try again.")
         }
     }

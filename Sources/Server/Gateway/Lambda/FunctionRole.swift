@@ -1,5 +1,7 @@
 internal import Access
 internal import Identities
+internal import Policies
+internal import Secrets
 internal import SecretStore
 
 /// The role whose rights a function has while it runs.
@@ -27,6 +29,18 @@ struct FunctionRole {
         var session = Session(source, name: function.name, issuedAt: call.second, expiresAt: end.millisecondsSince1970 / 1_000)
         session.policy = secret.map(Self.policy)
         return try NewSession(session, in: function.account.description, call)
+    }
+
+    /// - Throws: What the function would be refused with, if it called one of these operations now.
+    func require(_ operations: [String], on secret: SecretAddress, _ call: Call) throws(APIError) {
+        var asked = call
+        asked.principal = try session(until: call.now, rotating: nil, call).principal
+        let directory = call.services.identities
+        guard let found = try? call.services.secrets.store.protection(of: secret), let account = try directory.current(function.account),
+            let standing = Standing(asked.principal, in: account)
+        else { throw .secretNotFound }
+        let check = try AccessCheck(asked, standing, on: .secret(.here(secret), id: found.arn.description), directory.compiled(found)) { _ in nil }
+        for operation in operations { try check.require(Action("secretsmanager:\(operation)")) }
     }
 
     /// It denies, for a policy of another secret could grant what it only leaves out.

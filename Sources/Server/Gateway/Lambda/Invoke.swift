@@ -47,6 +47,7 @@ enum Invoke: FunctionOperation {
         return try call.read { try $0.function(arn) }.flatMap { function throws(APIError) in
             guard let function else { throw .functionNotFound("\(arn):\(arn.qualifier ?? FunctionARN.latest)") }
             if input.type == "DryRun" { return .now(Output(status: 204)) }
+            try refuseStep(input.payload, of: function)
             // Steps of rotations are numbered by the log, so they go first.
             let key = InvocationKey(account: call.account, function: arn.key.name, number: SecureRandom.identifier().low | 1 << 63)
             let isAwaited = input.type != "Event"
@@ -58,17 +59,20 @@ enum Invoke: FunctionOperation {
         }
     }
 
+    /// Whoever may rotate a secret may invoke its function, and could have it skip to finishSecret.
+    private static func refuseStep(_ payload: String, of function: LambdaFunction) throws(APIError) {
+        guard function.content.handler.hasPrefix(BuiltInFunction.prefix), try event(payload.utf8.span.bytes)["Step"] != nil else { return }
+        throw .invalidValue("A built-in function takes steps from rotations alone. Call RotateSecret.")
+    }
+
     private static func result(of key: InvocationKey, _ function: LambdaFunction, _ call: Call) throws(APIError) -> Reply<InvocationResult> {
-        var call = call
-        // The function may have run, so nothing must make this call begin again.
-        call.secrets.permit = nil
-        return try call.wait(until: .now() + patience) { try $0.invocation(key)?.claim }.flatMap { [call] claim throws(APIError) in
+        try call.wait(until: .now() + patience) { try $0.invocation(key)?.claim }.flatMap { claim throws(APIError) in
             try call.wait(until: .now() + .seconds(claim == nil ? 0 : function.claimSeconds)) { store -> InvocationResult? in
                 guard case .answer(let result)? = try store.invocation(key)?.purpose else { return nil }
                 return result
             }.map { result throws(APIError) in
                 // If this is lost, the invocation ends at its deadline.
-                _ = try call.propose(.forget(key))
+                _ = try call.withoutPermit.propose(.forget(key))
                 if let claim { return result ?? .failure("Runtime.Unknown", "The runner '\(claim.runner)' has not reported in time.") }
                 throw APIError(.lambda(.conflict), "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
             }
@@ -82,18 +86,21 @@ enum Invoke: FunctionOperation {
         guard request.bodyByteCount <= limit else {
             throw APIError(.lambda(.tooLarge), "Request must be smaller than \(limit) bytes for the InvokeFunction operation")
         }
-        let payload = request.bodyByteCount == 0 ? "{}" : try request.withBody { body throws(APIError) in try text(ofJSON: body) }
+        let payload = try request.withBody { body throws(APIError) in
+            guard body.byteCount > 0 else { return "{}" }
+            _ = try event(body)
+            return body.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+        }
         let texts = ["Payload": payload, "InvocationType": request.header("x-amz-invocation-type"), "LogType": request.header("x-amz-log-type")]
         return texts.compactMapValues { $0 }.map { JSONMember(name: $0.key, value: .string($0.value)) }
     }
 
-    private static func text(ofJSON body: RawSpan) throws(APIError) -> String {
+    private static func event(_ body: RawSpan) throws(APIError) -> JSONValue {
         var limits = JSONLimits()
         limits.values = body.byteCount
-        do throws(JSONError) { _ = try JSONReader.read(body, limits: limits) } catch {
+        do throws(JSONError) { return try JSONReader.read(body, limits: limits) } catch {
             throw APIError(.lambda(.invalidRequestContent), "Could not parse request body into json: Could not parse payload into json: \(error)")
         }
-        return body.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     }
 
     static func response(_ output: ByteBuffer) -> HTTPResponse {

@@ -22,7 +22,8 @@ enum CompleteInvocation: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.read { store -> [FunctionCommand] in
             guard let id = input.id, let invocation = try store.invocation(id, of: call.account) else { return [] }
-            return [.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, try kept(of: input.result, invocation, store))]
+            let result = try kept(of: input.result, invocation, store, call)
+            return [.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)]
         }.flatMap { commands throws(APIError) in
             try call.propose(commands).map { _ in
                 // So that runners who wait here see the next step.
@@ -33,7 +34,7 @@ enum CompleteInvocation: Operation {
     }
 
     /// A caller gets the whole result. Of a step one sentence is kept, without the secret's values: errors of programs quote all sorts of things.
-    private static func kept(of result: InvocationResult, _ invocation: Invocation, _ store: SecretStore) throws -> InvocationResult {
+    private static func kept(of result: InvocationResult, _ invocation: Invocation, _ store: SecretStore, _ call: Call) throws -> InvocationResult {
         guard case .step(_, let secret, _, let isTest) = invocation.purpose else {
             let limit = Limits.functionPayloadBytesMax
             if result.text.utf8.count <= limit { return result }
@@ -44,6 +45,14 @@ enum CompleteInvocation: Operation {
         let parts = (result.isError ? ["errorType", "errorMessage"] : ["message"]).compactMap { members.optional($0, StringShape()) }
         let sentence = parts.isEmpty && result.isError ? "The function has failed, and does not say why." : parts.joined(separator: ": ")
         let address = SecretAddress(key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
+        // What is hidden tells whether a guess was right, so only a function that may know the value is heard.
+        let function = try store.function(of: invocation)
+        do throws(APIError) {
+            guard let function else { throw .functionNotFound(invocation.key.function) }
+            try FunctionRole(of: function, call).require(["GetSecretValue"], on: address, call)
+        } catch {
+            return InvocationResult(isError: result.isError, text: error.message ?? "")
+        }
         let values = try [StagingLabel.current, .pending, .previous].compactMap { try store.plaintext(at: address, labelled: $0)?.bytes }
         return InvocationResult(isError: result.isError, text: ValueMask(values).masking(sentence).printable)
     }

@@ -131,7 +131,7 @@ extension LambdaFunction {
 }
 
 extension SecretStore {
-    fileprivate func function(of invocation: Invocation) throws -> LambdaFunction? {
+    func function(of invocation: Invocation) throws -> LambdaFunction? {
         try function(FunctionARN(FunctionKey(account: invocation.key.account, name: invocation.key.function), in: scope))
     }
 }

@@ -82,6 +82,8 @@ struct RotationStatus: OutputStructure {
 extension ShownRotation {
     /// The members of DescribeSecret and ListSecrets (behaviour 2.4).
     func write(to json: inout JSONWriter) {
+        // Functions refuse a secret that does not say so.
+        if settings == nil, isTested { json.member("RotationEnabled", true) }
         guard let settings else { return }
         json.member("RotationEnabled", settings.isEnabled)
         json.member("RotationLambdaARN", settings.function)

@@ -59,7 +59,7 @@ struct FunctionCreate: AsyncParsableCommand {
             options.show(view, view.arn + "\n")
         } catch {
             // The first error is the one to tell.
-            if role == nil { try? await own.remove() }
+            if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 { try? await own.remove() }
             throw error
         }
     }

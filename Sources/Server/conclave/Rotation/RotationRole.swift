@@ -18,6 +18,7 @@ struct RotationRole {
         // One that is there was left by a command that broke off.
         try await client.iam("CreateRole", ["RoleName": function, "Path": Self.path, "AssumeRolePolicyDocument": Self.trust], unless: "EntityAlreadyExists")
         guard let arn = try await arn() else { throw AgentFailure("another role is called '\(function)': choose another name, or give --role") }
+        try await client.iam("UpdateAssumeRolePolicy", ["RoleName": function, "PolicyDocument": Self.trust])
         let fields = arn.split(separator: ":")
         let prefix = "arn:\(fields[1]):secretsmanager:\(client.region):\(fields[3]):secret:"
         func resources(_ names: [String]) -> [String] { names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" } }

@@ -125,6 +125,23 @@ struct RotationTests {
         #expect(try fixture.labels("s")["new"] == ["AWSCURRENT", "AWSPENDING"])
     }
 
+    @Test func `a value that was taken back does not return`() throws {
+        try apply(.rotate(function: Self.function, nil, .now(token: VersionID("leaked"))))
+        for _ in 0..<4 { try step() }
+        _ = try fixture.move("s", "AWSCURRENT", from: "leaked", to: "first")
+        try lead(at: fixture.now.adding(days: 2))
+        #expect(try report().rotation.run?.hasValue == false && fixture.labels("s")["leaked"] == ["AWSPREVIOUS"])
+    }
+
+    @Test func `a rotation that stands still or is given up behind setSecret counts as failing`() throws {
+        func failing(inDays days: Int) throws -> Int { try fixture.store.rotationTroubles(at: fixture.now.adding(days: days)).failing }
+        try lead(at: fixture.now.adding(days: 2))
+        for _ in 0..<2 { try step() }
+        #expect(try [0, 1].map(failing) == [0, 1])
+        _ = try fixture.put("s", "by hand")
+        #expect(try failing(inDays: 0) == 1)
+    }
+
     @Test func `code goes when no function has it`() throws {
         let (kept, left) = (CodeID(partCount: 1, at: fixture.now), CodeID(partCount: 2, at: fixture.now))
         func put(_ id: CodeID) -> Command { .function(.put(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: []))) }
