@@ -65,7 +65,7 @@ struct RegionPromotion: Codable, Sendable {
         guard replicas > 0 || movesHome else { return "Nothing here follows region \(region).\n" }
         let secrets = replicas == 1 ? "1 secret" : "\(replicas) secrets"
         var lines = ["Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."]
-        if movesHome { lines.append("It \(isPromoted ? "is" : "will be") home to the accounts.") }
+        if movesHome { lines.append("It \(isPromoted ? "is" : "will be") home to the accounts, and shares all that it has.") }
         lines += followers.map { "Region \($0) will follow this one, and lose what it has got that this one has not." }
         lines += unpaired.map { "Region \($0) follows \(region) too, and will not follow this one: the two are not paired." }
         if !isPromoted {
