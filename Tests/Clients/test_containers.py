@@ -121,10 +121,10 @@ def use(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
     wait_for(lambda: json.loads(containers[0].run("cluster", "members", "--format", "json"))["tolerated_losses"] == losses, 60, "all to vote")
 
 
-def use_runner(runner: Container, node: Container, key: dict, tmp_path: Path) -> None:
-    """It runs a function. `key` is the root's, which these runners have too."""
+def use_runner(runner: Container, node: Container, host: str, key: dict, tmp_path: Path) -> None:
+    """It runs a function. `host` is its name for the node; `key` is the root's, which these runners have too."""
     node.client(key, tmp_path / "ca.pem").create_secret(Name="token", SecretString=new_value())
-    one_node = ("--endpoint-url", f"https://{node.host}:{API}")
+    one_node = ("--endpoint-url", f"https://{host}:{API}")
     runner.run("function", "create", "generate", "--kind", "generated", "--secret", "token", *one_node)
     runner.run("rotation", "check", "token", "--function", "generate", *one_node)
 
@@ -160,7 +160,7 @@ def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     variables = {name: re.sub(r"\$\{RUNNER_(\w+):-\}", lambda found: key[found[1].lower()], text) for name, text in service["environment"].items()}
     containers.append(Container(network, "runner", mounts, variables))
     containers[-1].spawn(*service["command"])
-    use_runner(containers[-1], first, key, tmp_path)
+    use_runner(containers[-1], first, "node-1", key, tmp_path)
 
 
 @pytest.mark.skipif(not can_change_hosts(), reason="pods cannot have names here")
@@ -239,7 +239,7 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     (runner,) = resources["Deployment"]["spec"]["template"]["spec"]["containers"]
     containers.append(add(runner, "runner"))
     containers[-1].spawn(*runner["args"])
-    use_runner(containers[-1], nodes[0], key, tmp_path)
+    use_runner(containers[-1], nodes[0], "conclave", key, tmp_path)
 
     lost = containers.pop(1).process
     assert lost is not None
