@@ -69,10 +69,11 @@ class Container:
         is_own = host == "0.0.0.0"
         return self.network.address(self.host if is_own else host, port, is_own)
 
+    def command(self, arguments: tuple) -> list:
+        return [*self.network.through, executable(), *map(self._here, arguments)]
+
     def run(self, *arguments: str) -> str:
-        done = subprocess.run(
-            [*self.network.through, executable(), *map(self._here, arguments)], env=self.environment, stdin=subprocess.DEVNULL, capture_output=True,
-            text=True, timeout=60)
+        done = subprocess.run(self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -81,9 +82,7 @@ class Container:
         self.spawn("serve")
 
     def spawn(self, *arguments: str) -> None:
-        self.process = subprocess.Popen(
-            [*self.network.through, executable(), *map(self._here, arguments)], env=self.environment, stdin=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL)
+        self.process = subprocess.Popen(self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def answers(self, path: str) -> bool:
         assert self.process is not None and self.process.poll() is None, "it ended"
