@@ -68,6 +68,9 @@ data-dir: /var/lib/conclave
 # Requests that each user or role may make at this node in a second; 0 sets no limit.
 #requests-per-second-max: 10000
 
+# true lets rotation schedules count in seconds: for trials.
+#short-schedules: false
+
 # How long requests may take after the node was told to stop. The service's TimeoutStopSec must be higher.
 #shutdown-grace-seconds: 30
 
