@@ -62,6 +62,7 @@ services:
     init: true
     read_only: true
     cap_drop: [ALL]
+    mem_limit: 2g
     # Docker's defaults for the last three forbid the namespaces and mounts of which bubblewrap makes a sandbox.
     security_opt: ["no-new-privileges:true", seccomp=unconfined, apparmor=unconfined, systempaths=unconfined]
     ulimits: {core: 0}

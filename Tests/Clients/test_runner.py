@@ -19,6 +19,7 @@ from typing import Any
 import pytest
 
 from support.certificates import Authority
+from support.functions import wait_for_event
 from support.node import Node, new_name, new_value
 from support.operator import conclave, refusal
 from support.runner import Account, running, served
@@ -57,16 +58,21 @@ def rotated(account: Account, secret: str, function: str) -> dict:
     return account.secrets.get_secret_value(SecretId=secret)
 
 
-def test_a_generated_password_follows_the_rules_and_steps_can_be_repeated(account: Account) -> None:
+def test_a_generated_password_follows_the_rules(account: Account) -> None:
     function = account.function(
         "conclave.generated", PASSWORD_LENGTH="200", EXCLUDE_PUNCTUATION="true", EXCLUDE_UPPERCASE="Yes", EXCLUDE_CHARACTERS="abc0")
     secret = stored(account, new_value())
     new = rotated(account, secret, function)
     follows_rules = re.fullmatch("[d-z1-9]{200}", new["SecretString"]) is not None
     assert follows_rules
-    for step in ("createSecret", "finishSecret"):
-        assert account.invoke(function, {"Step": step, "SecretId": secret, "ClientRequestToken": new["VersionId"]}).result
-        assert account.invoke(function, {"Step": step, "SecretId": secret, "ClientRequestToken": "0" * 32}).error == "Function.InvalidEvent"
+
+
+def test_a_repeated_step_keeps_the_password_that_is_there(account: Account) -> None:
+    secret, function = stored(account, new_value()), account.function("conclave.generated")
+    version = account.secrets.put_secret_value(SecretId=secret, SecretString="made before", VersionStages=["AWSPENDING"])["VersionId"]
+    account.secrets.rotate_secret(SecretId=secret, RotationLambdaARN=function, ClientRequestToken=version)
+    wait_for_event(account.node, secret, version, "succeeded")
+    assert account.secrets.get_secret_value(SecretId=secret)["SecretString"] == "made before"
 
 
 def test_one_member_is_generated_and_the_others_stay(account: Account) -> None:
@@ -87,8 +93,7 @@ def test_one_member_is_generated_and_the_others_stay(account: Account) -> None:
 ])
 def test_what_cannot_be_made_is_said(account: Account, handler: str, value: str, variables: dict, words: str) -> None:
     secret, function = stored(account, value), account.function(f"conclave.{handler}", **variables)
-    event = {"Step": "createSecret", "SecretId": secret, "ClientRequestToken": rotate(account, secret, function)}
-    assert words in account.invoke(function, event).answer["errorMessage"]
+    assert words in wait_for_event(account.node, secret, rotate(account, secret, function), "stepFailed")["Detail"]
 
 
 # ---------------------------------------------------------------- URLs

@@ -53,8 +53,14 @@ struct SandboxProcesses: Sendable {
         guard faccessat(folder, "self/status", F_OK, 0) != 0 else { return 0 }
         let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)")) ?? []
         return names.reduce(0) { sum, name in
-            guard Int(name) != nil, let status = try? OpenFile(openat(folder, name + "/status", O_RDONLY | O_CLOEXEC)) else { return sum }
-            return sum + Self.memoryKiB(in: status.beginning)
+            guard Int(name) != nil else { return sum }
+            // All threads tell the same, but for a first one that has ended before the others.
+            let threads = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)/\(name)/task")) ?? []
+            let sizes = threads.prefix(2).map { thread in
+                guard let status = try? OpenFile(openat(folder, "\(name)/task/\(thread)/status", O_RDONLY | O_CLOEXEC)) else { return 0 }
+                return Self.memoryKiB(in: status.beginning)
+            }
+            return sum + (sizes.max() ?? 0)
         }
     }
 
