@@ -1,4 +1,4 @@
-"""RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests play the runner, so they decide what happens when."""
+"""RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests play the runner."""
 from __future__ import annotations
 
 import json
@@ -182,7 +182,8 @@ def test_a_step_writes_its_own_secret_alone(node, sm, secret, name):
 
 def test_a_rotation_token_is_for_one_version_while_its_step_runs(node, sm, name, function, token):
     turn = Turn(node, function)
-    put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"], "RotationToken": turn.event["RotationToken"]}
+    put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"]}
+    put["RotationToken"] = turn.event["RotationToken"]
     for wrong in ({"SecretId": sm.create_secret(Name=new_name())["ARN"]}, {"ClientRequestToken": new_token()}, {"RotationToken": new_token()}):
         with refusal("InvalidRequestException", containing=["RotationToken"]):
             sm.put_secret_value(**{**put, **wrong})

@@ -6,8 +6,8 @@ import shlex
 from pathlib import Path
 
 import pytest
-import test_containers as story
 
+import test_containers as story
 from machine import run
 from test_build import unpack_image
 

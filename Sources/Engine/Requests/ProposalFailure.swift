@@ -19,7 +19,8 @@ package enum ProposalFailure: Error, Hashable, Sendable, CustomStringConvertible
         case .overloaded: "too many requests are waiting; retry later"
         case .stopping: "the node is stopping; retry on another node"
         case .unavailable: "the cluster has no leader that this node can reach; retry later"
-        case .needsUpgrade: "not every node of the cluster runs a release that can do this, or the upgrade is held; conclave cluster upgrade says what is missing"
+        case .needsUpgrade:
+            "not every node of the cluster runs a release that can do this, or the upgrade is held; conclave cluster upgrade says what is missing"
         case .outcomeUnknown: "it is not known whether the change was made; look before you try again"
         }
     }

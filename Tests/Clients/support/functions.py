@@ -106,7 +106,8 @@ class Turn:
         secret, token = self.event["SecretId"], self.event["ClientRequestToken"]
         if self.event["Step"] == "createSecret":
             self.client().put_secret_value(
-                SecretId=secret, ClientRequestToken=token, SecretString=value, VersionStages=["AWSPENDING"], RotationToken=self.event["RotationToken"])
+                SecretId=secret, ClientRequestToken=token, SecretString=value, VersionStages=["AWSPENDING"],
+                RotationToken=self.event["RotationToken"])
         if self.event["Step"] == "finishSecret":
             client = self.client()
             old = client.get_secret_value(SecretId=secret)["VersionId"]

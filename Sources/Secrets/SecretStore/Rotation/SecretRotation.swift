@@ -98,7 +98,8 @@ package final class ShownRotation: Equatable, Sendable {
         isTested = rotation.run?.isTest == true
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }
-            return SecretVersion(id: run.token, createdAt: run.startedAt, labels: [.pending], kind: .binary, fingerprint: SHA256.hash(RawSpan()), valueNumber: 0)
+            return SecretVersion(
+                id: run.token, createdAt: run.startedAt, labels: [.pending], kind: .binary, fingerprint: SHA256.hash(RawSpan()), valueNumber: 0)
         }
     }
 

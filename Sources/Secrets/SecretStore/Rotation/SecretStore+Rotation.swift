@@ -22,7 +22,9 @@ extension SecretRotation {
     fileprivate func isFailing(at now: Timestamp) -> Bool {
         guard settings?.isEnabled == true, let last = events.last else { return false }
         if let run, !run.isTest { return run.failureCount > 0 || last.at.adding(milliseconds: Limits.invocationWaitMilliseconds) < now }
-        return events.reversed().prefix { $0.kind != .succeeded && $0.kind != .testSucceeded }.contains { $0.kind == .stepDone && $0.step == .setSecret }
+        return events.reversed().prefix { $0.kind != .succeeded && $0.kind != .testSucceeded }.contains {
+            $0.kind == .stepDone && $0.step == .setSecret
+        }
     }
 }
 

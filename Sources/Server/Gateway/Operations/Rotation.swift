@@ -43,7 +43,8 @@ enum RotateSecret: SecretOperation {
             return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap { function throws(APIError) in
                 let start: Reply<RotationCommand.Start> =
                     input.rotatesImmediately == false ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
-                return try start.flatMap { start throws(APIError) in try call.rotate(record, .rotate(function: function.arn.qualified, rules, start)) }
+                return try start.flatMap { start throws(APIError) in try call.rotate(record, .rotate(function: function.arn.qualified, rules, start))
+                }
             }
         }
     }
@@ -100,7 +101,9 @@ enum CancelRotateSecret: SecretOperation {
     static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
         try call.requireLive(secret).flatMap { record throws(APIError) in
             // Nothing is to be written, so this also works while nodes of an older release run.
-            if record.rotation == nil, record.replication?.primaryRegion == nil { return .now(RotationOutput(secret: SecretOutput(call.arn(of: record)))) }
+            if record.rotation == nil, record.replication?.primaryRegion == nil {
+                return .now(RotationOutput(secret: SecretOutput(call.arn(of: record))))
+            }
             return try call.rotate(record, .cancel)
         }
     }

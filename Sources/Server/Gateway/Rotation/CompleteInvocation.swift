@@ -78,7 +78,9 @@ enum GetFunctionCode: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         try call.read { store -> PlainOutput? in
             let function = try store.function(FunctionARN(FunctionKey(account: call.account, name: input.function), in: store.scope))
-            guard function?.content.codeHash == input.hash, let id = function?.code, let part = try store.code(id, part: input.part) else { return nil }
+            guard function?.content.codeHash == input.hash, let id = function?.code, let part = try store.code(id, part: input.part) else {
+                return nil
+            }
             return PlainOutput { json in
                 json.member("Content", base64: SecretBytes(copying: part.span.bytes))
                 json.member("PartCount", Int64(id.partCount))

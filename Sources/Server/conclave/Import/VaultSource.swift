@@ -59,7 +59,8 @@ struct VaultSource: ImportSource {
         let number = takesHistory ? data["metadata"]?["version"]?.integer(in: 1...Int.max) : nil
         return try await history(of: path, before: number ?? 1).flatMap { history in
             JSONSecrets.value(value).map { value in
-                ImportedSecret(tags: tags, versions: [.init(id: number.map(Self.id), labels: [VersionPlan.currentLabel], value: value)], history: history)
+                ImportedSecret(
+                    tags: tags, versions: [.init(id: number.map(Self.id), labels: [VersionPlan.currentLabel], value: value)], history: history)
             }
         }
     }

@@ -38,7 +38,8 @@ struct SnapshotArguments: ParsableArguments {
     static func path(_ file: String) throws(SettingsError) -> String {
         var status = stat()
         guard file != "-", stat(file, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
-            throw SettingsError(description: "'\(file)' is no file, and a snapshot is read more than once; save it to a file first, or name one in a directory")
+            throw SettingsError(
+                description: "'\(file)' is no file, and a snapshot is read more than once; save it to a file first, or name one in a directory")
         }
         guard let path = SnapshotTarget.resolve(file) else {
             throw SettingsError(description: "cannot open '\(file)': \(String(cString: strerror(errno)))")

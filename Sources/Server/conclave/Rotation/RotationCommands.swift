@@ -20,7 +20,9 @@ struct RotationCommands: AsyncParsableCommand {
             options.show(view, view.text)
         }
 
-        func view(_ client: CommandClient) async throws -> RotationView { RotationView(try await client.call("DescribeRotation", ["SecretId": secret])) }
+        func view(_ client: CommandClient) async throws -> RotationView {
+            RotationView(try await client.call("DescribeRotation", ["SecretId": secret]))
+        }
     }
 
     struct List: AsyncParsableCommand {

@@ -16,7 +16,8 @@ struct RotationRole {
     /// - Returns: Its ARN.
     func make(rotating: [String], reading: [String]) async throws -> String {
         // One that is there was left by a command that broke off.
-        try await client.iam("CreateRole", ["RoleName": function, "Path": Self.path, "AssumeRolePolicyDocument": Self.trust], unless: "EntityAlreadyExists")
+        try await client.iam(
+            "CreateRole", ["RoleName": function, "Path": Self.path, "AssumeRolePolicyDocument": Self.trust], unless: "EntityAlreadyExists")
         guard let arn = try await arn() else { throw AgentFailure("another role is called '\(function)': choose another name, or give --role") }
         try await client.iam("UpdateAssumeRolePolicy", ["RoleName": function, "PolicyDocument": Self.trust])
         let fields = arn.split(separator: ":")

@@ -29,7 +29,8 @@ struct RotationTests {
 
     private func claim(nonce: UInt64 = 7) throws {
         guard let key = try report().rotation.invocation else { return }
-        try fixture.apply(.function(.claim(key, InvocationClaim(nonce: nonce, receipt: "", runner: "r"), until: fixture.now.adding(milliseconds: 60_000))))
+        try fixture.apply(
+            .function(.claim(key, InvocationClaim(nonce: nonce, receipt: "", runner: "r"), until: fixture.now.adding(milliseconds: 60_000))))
     }
 
     private func complete(isError: Bool = false) throws {
