@@ -156,15 +156,18 @@ def test_events(node, functions):
     assert Turn(node, arn).event == {}
 
 
-def test_the_short_way_leaves_no_role_behind(node):
+def test_the_short_way_leaves_no_role_behind(node, secret):
     name, iam = new_name("f"), node.client(service="iam")
     create = ("function", "create", name, "--kind", "generated", "--secret", "prod/*")
     assert "reserved" in sentence(command(node, *create, "--env", "AWS_REGION=x"))
     with refusal("NoSuchEntity", status=404):
-        iam.get_role(RoleName=name)
-    assert command(node, *create).stdout.endswith(f":function:{name}\n")
+        iam.get_role(RoleName=f"{name}@{node.region}")
+    arn = command(node, *create).stdout.strip()
+    node.client().rotate_secret(SecretId=secret["ARN"], RotationLambdaARN=arn)
+    assert secret["Name"] in sentence(command(node, "function", "delete", name))
+    node.client().cancel_rotate_secret(SecretId=secret["ARN"])
     assert "exists" in sentence(command(node, *create))
-    assert iam.list_role_policies(RoleName=name)["PolicyNames"] == ["rotation"]
+    assert iam.list_role_policies(RoleName=f"{name}@{node.region}")["PolicyNames"] == ["rotation"]
     assert command(node, "function", "delete", name).returncode == 0
     with refusal("NoSuchEntity", status=404):
-        iam.get_role(RoleName=name)
+        iam.get_role(RoleName=f"{name}@{node.region}")

@@ -43,6 +43,8 @@ extension Call {
         }
         return try read { try $0.function(name) }.map { function throws(APIError) in
             try AccessCheck(self, try services.authorizer.standing(of: self), on: .function(name), nil, condition).require(Action(Invoke.right))
+            // AWS's own call does not tell the two apart.
+            if function == nil, endpoint.operation is TestRotation.Type { throw APIError(.resourceNotFound, "Function not found: \(name)") }
             guard var function, function.mayRotate(arn(of: secret)) else { throw .cannotInvoke }
             function.arn = name
             return function

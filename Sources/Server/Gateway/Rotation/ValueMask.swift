@@ -7,6 +7,8 @@ internal import OpenSSL
 /// that wants to give a value away can always do so.
 struct ValueMask {
     private static let pieceByteCount = 6
+    /// Anything shorter is in every text, and no secret.
+    private static let valueByteCountMin = 3
     private static let textByteCountMax = 1_024
     /// Members of a database's secret that an error must be able to name.
     private static let harmless: Set<String> = ["engine", "host", "port", "dbname", "username", "masterarn", "ssl", "dbInstanceIdentifier"]
@@ -34,7 +36,7 @@ struct ValueMask {
     func masking(_ text: String) -> String {
         let bytes = Array(text.utf8.prefix(Self.textByteCountMax))
         var isHidden = bytes.map { _ in false }
-        for (length, secrets) in Dictionary(grouping: secrets, by: { min($0.count, Self.pieceByteCount) }) where length > 0 {
+        for (length, secrets) in Dictionary(grouping: secrets, by: { min($0.count, Self.pieceByteCount) }) where length >= Self.valueByteCountMin {
             var places: [UInt64: [Int]] = [:]
             Self.forEachPiece(of: bytes, length) { places[$0, default: []].append($1) }
             for secret in secrets {

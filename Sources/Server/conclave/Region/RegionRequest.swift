@@ -68,6 +68,7 @@ struct RegionPromotion: Codable, Sendable {
         if movesHome { lines.append("It \(isPromoted ? "is" : "will be") home to the accounts, and shares all that it has.") }
         lines += followers.map { "Region \($0) will follow this one, and lose what it has got that this one has not." }
         lines += unpaired.map { "Region \($0) follows \(region) too, and will not follow this one: the two are not paired." }
+        if replicas > 0 { lines.append("A promotion switches the rotation of these secrets off. RotateSecret here switches it on.") }
         if !isPromoted {
             lines.append("Changes that have not arrived here are lost.")
             lines.append("If \(region) is only cut off, it still accepts writes until the link is back: stop its programs first.")

@@ -31,12 +31,18 @@ struct FunctionCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Delete a function, and the role that 'create' made for it.")
         @Argument(help: "Name or ARN of the function.")
         var name: String
+        @Flag(help: "Also if it rotates secrets, which fail from then on.")
+        var force = false
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
             let client = try await options.connect()
             let path = "/" + CredentialsFetcher.encoded(name)
             let view = FunctionView(try await client.lambda(.GET, path + "/configuration").accepted())
+            let users = force ? [] : try await client.rotations().filter { [view.arn, view.arn + ":$LATEST"].contains($0.function) }
+            if let user = users.first(where: { $0.state != "off" && $0.state != "paused" }) {
+                throw AgentFailure("'\(view.name)' rotates '\(user.name)': give that secret another function first, or say --force")
+            }
             try await client.lambda(.DELETE, path).accepted()
             let role = RotationRole(function: view.name, client: client)
             if role.has(arn: view.role) { try await role.remove() }

@@ -39,6 +39,9 @@ struct FunctionCreate: AsyncParsableCommand {
         guard kind == nil || builtIn != nil else { throw ValidationError("--kind is one of \(Self.kinds)") }
         guard kind == nil || handler == nil else { throw ValidationError("--handler goes with --zip-file") }
         guard role == nil ? !secret.isEmpty : (secret + readSecret).isEmpty else { throw ValidationError("give either --secret or --role") }
+        guard builtIn != .url || ["URL=", "SIGNING_SECRET="].allSatisfy({ name in env.contains { $0.hasPrefix(name) } }) else {
+            throw ValidationError("--kind url needs --env URL=..., and --env SIGNING_SECRET=NAME with --read-secret NAME")
+        }
         guard env.allSatisfy({ $0.contains("=") }) else { throw ValidationError("write --env as NAME=VALUE") }
     }
 
@@ -49,7 +52,7 @@ struct FunctionCreate: AsyncParsableCommand {
         let existing = try await client.lambda(.GET, path + "/configuration")
         guard existing.status == 404 else {
             try existing.accepted()
-            throw AgentFailure("the function '\(name)' exists: delete it first, or change it with 'aws lambda update-function-configuration'")
+            throw AgentFailure("the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'")
         }
         let own = RotationRole(function: name, client: client)
         do {

@@ -31,13 +31,7 @@ struct RotationCommands: AsyncParsableCommand {
 
         func run() async throws {
             let client = try await options.connect()
-            var views: [RotationView] = []
-            var token: String?
-            repeat {
-                let page = try await client.call("ListRotations", ["NextToken": token])
-                views += page.list("Rotations").map(RotationView.init)
-                token = page["NextToken"]?.text
-            } while token != nil
+            let views = try await client.rotations()
             options.show(["rotations": views], RotationView.table(views))
         }
     }

@@ -11,15 +11,18 @@ struct RotationRole {
     let function: String
     let client: CommandClient
 
-    func has(arn: String) -> Bool { arn.hasSuffix(":role" + Self.path + function) }
+    /// Regions may share their roles, and have functions of the same name.
+    private var name: String { "\(function)@\(client.region)" }
+
+    func has(arn: String) -> Bool { arn.hasSuffix(":role" + Self.path + name) }
 
     /// - Returns: Its ARN.
     func make(rotating: [String], reading: [String]) async throws -> String {
         // One that is there was left by a command that broke off.
         try await client.iam(
-            "CreateRole", ["RoleName": function, "Path": Self.path, "AssumeRolePolicyDocument": Self.trust], unless: "EntityAlreadyExists")
-        guard let arn = try await arn() else { throw AgentFailure("another role is called '\(function)': choose another name, or give --role") }
-        try await client.iam("UpdateAssumeRolePolicy", ["RoleName": function, "PolicyDocument": Self.trust])
+            "CreateRole", ["RoleName": name, "Path": Self.path, "AssumeRolePolicyDocument": Self.trust], unless: "EntityAlreadyExists")
+        guard let arn = try await arn() else { throw AgentFailure("another role is called '\(name)': choose another name, or give --role") }
+        try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trust])
         let fields = arn.split(separator: ":")
         let prefix = "arn:\(fields[1]):secretsmanager:\(client.region):\(fields[3]):secret:"
         func resources(_ names: [String]) -> [String] { names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" } }
@@ -28,19 +31,19 @@ struct RotationRole {
             (["PutSecretValue", "UpdateSecretVersionStage"], resources(rotating)),
             (["GetRandomPassword"], ["*"]),
         ])
-        try await client.iam("PutRolePolicy", ["RoleName": function, "PolicyName": Self.policyName, "PolicyDocument": policy])
+        try await client.iam("PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy])
         return arn
     }
 
     func remove() async throws {
         guard try await arn() != nil else { return }
-        try await client.iam("DeleteRolePolicy", ["RoleName": function, "PolicyName": Self.policyName], unless: "NoSuchEntity")
-        try await client.iam("DeleteRole", ["RoleName": function])
+        try await client.iam("DeleteRolePolicy", ["RoleName": name, "PolicyName": Self.policyName], unless: "NoSuchEntity")
+        try await client.iam("DeleteRole", ["RoleName": name])
     }
 
     /// Nil unless it is there, and ours.
     private func arn() async throws -> String? {
-        let found = try await client.iam("GetRole", ["RoleName": function], unless: "NoSuchEntity").text("Arn")
+        let found = try await client.iam("GetRole", ["RoleName": name], unless: "NoSuchEntity").text("Arn")
         return found.flatMap { has(arn: $0) && $0.split(separator: ":").count == 5 ? $0 : nil }
     }
 

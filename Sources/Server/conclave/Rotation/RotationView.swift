@@ -76,3 +76,16 @@ struct RotationView: Encodable {
             views.map { [$0.name, $0.state, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"] })
     }
 }
+
+extension CommandClient {
+    func rotations() async throws -> [RotationView] {
+        var views: [RotationView] = []
+        var token: String?
+        repeat {
+            let page = try await call("ListRotations", ["NextToken": token])
+            views += page.list("Rotations").map(RotationView.init)
+            token = page["NextToken"]?.text
+        } while token != nil
+        return views
+    }
+}
