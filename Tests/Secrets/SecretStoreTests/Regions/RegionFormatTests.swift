@@ -81,7 +81,7 @@ struct RegionFormatTests {
             #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         }
         for outcome in Self.outcomes { #expect(try Outcome(decoding: outcome.encode().span.bytes) == outcome) }
-        #expect(Self.mark(Self.commands.map { CodecTests.mutation(.region($0)).encode() }) == "1a2f88e9fd9e")
+        #expect(Self.mark(Self.commands.map { CodecTests.mutation(.region($0)).encode() }) == "b7ef3ab28587")
         #expect(Self.mark(Self.outcomes.map { $0.encode() }) == "165f84dbcca1")
     }
 

@@ -206,6 +206,6 @@ struct RotationTests {
         all.write(try report().rotation)
         all.write(try #require(try report().invocation) as Invocation)
         let mark = SHA256.hash(all.span.bytes).hex.prefix(16)
-        #expect(mark == "GOLDEN")
+        #expect(mark == "59212089404c8e97")
     }
 }

@@ -59,7 +59,7 @@ struct AccessRaceTests {
             }
         }
         let key = try #require(try service.store.accessKey(TestService.accessKeyID))
-        async let answer = service.call("CreateSecret", json: #"{"Name":"s"}"#)
+        async let answer = service.call("CreateSecret", json: jsonText(["Name": "s", "ClientRequestToken": newToken()]))
         var waiting = held.makeAsyncIterator()
         let goOn = try #require(await waiting.next())
         let change = PutAccessKey(id: TestService.accessKeyID, wrappedSecret: key.wrappedSecret, isActive: isActive)
