@@ -1,0 +1,40 @@
+internal import Files
+internal import Glibc
+
+/// A file descriptor that is closed when nobody has it.
+final class OpenFile {
+    private let descriptor: CInt
+    private let path: String
+
+    /// - Returns: Nil if there is no such file.
+    init?(_ path: String, forWriting isWritten: Bool = false) throws(FileFailure) {
+        let descriptor = open(path, (isWritten ? O_WRONLY : O_RDONLY) | O_CLOEXEC | O_NOFOLLOW)
+        if descriptor < 0, errno == ENOENT { return nil }
+        guard descriptor >= 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
+        (self.descriptor, self.path) = (descriptor, path)
+    }
+
+    deinit { close(descriptor) }
+
+    var status: stat {
+        var status = stat()
+        fstat(descriptor, &status)
+        return status
+    }
+
+    /// The next bytes; fewer at the end of the file.
+    func read(_ wanted: Int) throws -> [UInt8] {
+        try [UInt8](unsafeUninitializedCapacity: wanted) { buffer, count in
+            while count < wanted, case let more = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), wanted - count), more != 0 {
+                guard more > 0 || errno == EINTR else { throw FileFailure(operation: .read, path: path, errno: errno) }
+                count += max(more, 0)
+            }
+        }
+    }
+
+    func write(_ bytes: [UInt8]) throws(FileFailure) { try writeAll(bytes.span.bytes, to: descriptor, named: path) }
+
+    func synchronize() throws(FileFailure) {
+        guard fdatasync(descriptor) == 0 else { throw FileFailure(operation: .synchronize, path: path, errno: errno) }
+    }
+}

@@ -1,0 +1,144 @@
+internal import ByteCodec
+internal import CZlib
+internal import Files
+internal import FoundationEssentials
+internal import Glibc
+internal import OpenSSL
+internal import Synchronization
+
+/// A file of the trail, by the numbers of its records. It ends where the next one begins: what it has beyond that was never confirmed.
+struct TrailFile {
+    let first: UInt64
+    let last: UInt64
+}
+
+/// The files of one node's trail. `N.records` begins with record N, and becomes `N.packed` when it is closed:
+/// `conclave-packed1 | length (4) | summary | zlib stream`. `spare-N` is reserved space.
+///
+/// Safe from any thread. Everything here waits for the disk.
+final class TrailDirectory: Sendable {
+    /// Of a file of records: what a search unpacks at a time.
+    static let fileByteCount = 4 << 20
+    private static let spareCount = 4
+    private static let packedMagic = Array("conclave-packed1".utf8)
+
+    let path: String
+    let key: HMACKey
+    /// Held for a listing, which might else miss both names of a file that is being packed.
+    private let removal = Mutex(())
+
+    init(path: String, key: HMACKey) { (self.path, self.key) = (path, key) }
+
+    private func path(_ first: UInt64, _ ending: String) -> String { "\(path)/\(("0000000000000000" + String(first)).suffix(16)).\(ending)" }
+    private var spares: [String] { (1...Self.spareCount).map { "\(path)/spare-\($0)" } }
+
+    private func names() throws -> [String] {
+        guard access(path, F_OK) == 0 || errno != ENOENT else { return [] }
+        return try removal.withLock { _ in try FileManager.default.contentsOfDirectory(atPath: path) }
+    }
+
+    // MARK: Reading
+
+    /// Oldest first.
+    ///
+    /// - Parameter count: Where the last one ends. It may have no record yet.
+    func files(through count: UInt64) throws -> [TrailFile] {
+        let numbers = try names().filter { [".records", ".packed"].contains($0.dropFirst(16)) }.compactMap { UInt64($0.prefix(16)) }
+        let firsts = Set(numbers).filter { $0 > 0 && $0 - 1 <= count }.sorted()
+        return zip(firsts, firsts.dropFirst().map { $0 - 1 } + [count]).map { TrailFile(first: $0, last: $1) }
+    }
+
+    /// Of a damaged file, what can be read; nothing of one that is gone.
+    func content(of file: TrailFile) throws -> FileContent {
+        if let plain = try OpenFile(path(file.first, "records")) { return FileContent(file: file, bytes: try plain.read(Self.fileByteCount)) }
+        let stream = try openPacked(file).map { try $0.rest.read(min($0.rest.status.st_size, 2 * Self.fileByteCount)) } ?? []
+        let bytes = [UInt8](unsafeUninitializedCapacity: Self.fileByteCount) { buffer, count in
+            var length = uLongf(Self.fileByteCount)
+            // After an error, too, the length says how far it came; whether that is all, the chain says.
+            uncompress(buffer.baseAddress, &length, stream, uLong(stream.count))
+            count = Int(length)
+        }
+        return FileContent(file: file, bytes: bytes)
+    }
+
+    /// Nil unless the file is packed, and its summary untouched.
+    func summary(of file: TrailFile) throws -> FileSummary? { try openPacked(file).flatMap { FileSummary(decoding: $0.summary, for: file, key) } }
+
+    private func openPacked(_ file: TrailFile) throws -> (summary: [UInt8], rest: OpenFile)? {
+        guard let packed = try OpenFile(path(file.first, "packed")), case let head = try packed.read(20), head.count == 20,
+            head.starts(with: Self.packedMagic)
+        else { return nil }
+        return (try packed.read(min(head.withUnsafeBytes { Int($0.number(at: 16) as UInt32) }, Self.fileByteCount)), packed)
+    }
+
+    /// Nil for a file that is still to be packed.
+    func packedByteCount(of file: TrailFile) -> Int? {
+        var status = stat()
+        return access(path(file.first, "records"), F_OK) != 0 && stat(path(file.first, "packed"), &status) == 0 ? status.st_size : nil
+    }
+
+    // MARK: Writing
+
+    /// Finds where the chain ends. What a crash has torn stays where it is, behind the end of its file.
+    func recover() throws -> ChainHead {
+        for name in try names() where DurableFile.file(ofDraft: name) != nil { unlink("\(path)/\(name)") }
+        guard let last = try files(through: .max).last else { return .empty }
+        try OpenFile(path(last.first, "records"))?.synchronize()
+        let content = try content(of: last)
+        return content.follow(from: content.start ?? ChainHead(count: last.first - 1, link: ChainHead.empty.link), key)
+    }
+
+    /// Fills the reserve. Zeros are written, so that the sync of a record has no blocks to allot.
+    func reserve() throws {
+        for spare in spares where access(spare, F_OK) != 0 { try makeEmpty(spare) }
+    }
+
+    private func makeEmpty(_ name: String) throws {
+        _ = try DurableFile.makeDirectory(path)
+        let file = try DurableFile(path: name)
+        let zeros = [UInt8](repeating: 0, count: 16 << 10)
+        for _ in 0..<(Self.fileByteCount / zeros.count) { try file.write(zeros.span.bytes) }
+        try file.publish()
+    }
+
+    /// Begins the file for the records behind `head`. One thread only.
+    func begin(after head: ChainHead) throws -> OpenFile {
+        let (draft, first) = ("\(path)/next", head.count + 1)
+        if access(draft, F_OK) != 0, !spares.contains(where: { rename($0, draft) == 0 }) { try makeEmpty(draft) }
+        guard let file = try OpenFile(draft, forWriting: true) else { throw FileFailure(operation: .open, path: draft, errno: ENOENT) }
+        try file.write(FileContent.beginning(after: head))
+        try file.synchronize()
+        // A file of this number has no good record, but it may be evidence.
+        for name in [path(first, "records"), path(first, "packed")] {
+            link(name, name + ".damaged")
+            unlink(name)
+        }
+        try DurableFile.rename(draft, to: path(first, "records"))
+        return file
+    }
+
+    /// Compresses a closed file as it is, with whatever damage it has.
+    func pack(_ file: TrailFile, at time: Int64) throws {
+        let content = try content(of: file)
+        var plainCount = content.bytes.count
+        let zeros = [UInt8](repeating: 0, count: 4_096)
+        while plainCount > zeros.count,
+            content.bytes.withUnsafeBytes({ bytes in zeros.withUnsafeBytes { bytes.part(plainCount - $0.count, $0.count).equals(bytes: $0) } })
+        {
+            plainCount -= zeros.count
+        }
+        var bytes = Self.packedMagic
+        bytes.write(field: FileSummary(of: content, at: time).encode(for: file, key), length: .uint32)
+        var length = compressBound(uLong(plainCount))
+        bytes += try [UInt8](unsafeUninitializedCapacity: Int(length)) { buffer, count in
+            guard compress2(buffer.baseAddress, &length, content.bytes, uLong(plainCount), Z_BEST_SPEED) == Z_OK else {
+                throw FileFailure(operation: .write, path: path(file.first, "packed"), errno: ENOMEM)
+            }
+            count = Int(length)
+        }
+        try DurableFile.write(bytes.span.bytes, to: path(file.first, "packed"))
+        _ = removal.withLock { _ in unlink(path(file.first, "records")) }
+    }
+
+    func remove(_ file: TrailFile) throws { try DurableFile.remove(path(file.first, "packed")) }
+}

@@ -1,0 +1,49 @@
+package import NIOCore
+internal import Synchronization
+
+/// How much of a trail is kept.
+package struct Retention: Sendable {
+    /// The act that tells of a deletion, and its detail with the number of the last record that went.
+    static let (action, detail) = ("AuditRecordsDeleted", "through")
+
+    package var days = 400
+    /// Of the compressed files.
+    package var byteCount = 1 << 30
+
+    package init() {}
+}
+
+/// Housekeeping. It waits for the disk; one thread at a time.
+extension Trail {
+    /// Compresses the files that are closed, and fills the reserve.
+    package func pack() throws {
+        for file in try directory.files(through: head.count).dropLast() where directory.packedByteCount(of: file) == nil {
+            try directory.pack(file, at: clock())
+        }
+        try directory.reserve()
+    }
+
+    /// Deletes the oldest files while they are too old or too many, once a record on disk says so.
+    ///
+    /// - Parameter needed: Records from this one on stay in any case.
+    /// - Returns: The bytes of the compressed files that are left.
+    package func prune(to retention: Retention, keepingFrom needed: UInt64, on eventLoop: any EventLoop) throws -> Int {
+        let files = try directory.files(through: head.count).dropLast().map { (file: $0, byteCount: directory.packedByteCount(of: $0)) }
+        let total = files.reduce(0) { $0 + ($1.byteCount ?? 0) }
+        let oldest = clock() - Int64(retention.days) * 86_400_000
+        var (doomed, left) = ([TrailFile](), total)
+        for (file, byteCount) in files {
+            guard let byteCount, file.last < needed, try left > retention.byteCount || directory.summary(of: file)?.packedAt ?? .max < oldest else {
+                break
+            }
+            doomed.append(file)
+            left -= byteCount
+        }
+        guard let first = doomed.first?.first, let last = doomed.last?.last, !isFailing else { return total }
+        let act = AuditFields(
+            .act, Retention.action, [Retention.detail: "\(last)", "from": "\(first)", "reason": total > retention.byteCount ? "size" : "age"])
+        guard try append(AuditRecord(act.with(.ok), at: clock()), on: eventLoop).wait() else { return total }
+        try deletion.withLock { _ in try doomed.forEach(directory.remove) }
+        return left
+    }
+}
