@@ -48,6 +48,7 @@ let package = Package(
             .target(name: "CLMDB", linkerSettings: [.linkedLibrary("lmdb")]),
             .systemLibrary(name: "CPostgreSQL"),
             .systemLibrary(name: "CMariaDB"),
+            .target(name: "CZlib", linkerSettings: [.linkedLibrary(":libz.a")]),
             .target(name: "Threads", dependencies: ["CLinux"], swiftSettings: strict),
             .target(name: "Files", swiftSettings: strict),
             .target(name: "ByteCodec", swiftSettings: spans),
@@ -68,8 +69,9 @@ let package = Package(
         // Secrets: what they agree on.
         folder("Sources/Secrets", [
             .target(name: "Keyring", dependencies: ["ByteCodec", "Files", "OpenSSL"], swiftSettings: strict),
-            .target(name: "SecretStore", dependencies: ["Raft", "Requests", "ByteCodec", "LMDB", "Keyring", "OpenSSL", "Threads", "Files", logging], swiftSettings: strict),
-            .target(name: "Secrets", dependencies: ["SecretStore", "Requests", "ByteCodec", "Keyring", "OpenSSL", nioCore, logging], swiftSettings: strict),
+            .target(name: "AuditTrail", dependencies: ["ByteCodec", "CZlib", "Files", "OpenSSL", "Threads", nioCore, logging], swiftSettings: strict),
+            .target(name: "SecretStore", dependencies: ["AuditTrail", "Raft", "Requests", "ByteCodec", "LMDB", "Keyring", "OpenSSL", "Threads", "Files", logging], swiftSettings: strict),
+            .target(name: "Secrets", dependencies: ["AuditTrail", "SecretStore", "Requests", "ByteCodec", "Keyring", "OpenSSL", nioCore, logging], swiftSettings: strict),
         ]),
 
         // Cluster: one node among others.
@@ -82,7 +84,7 @@ let package = Package(
                 name: "Node",
                 dependencies: [
                     "Raft", "Requests", "ByteCodec", "WriteAheadLog", "SecretStore", "PeerLinks", "ClusterIdentity", "Keyring", "OpenSSL", "LMDB", "Telemetry",
-                    "Threads", nioCore, nioPosix, logging,
+                    "AuditTrail", "Threads", nioCore, nioPosix, logging,
                 ],
                 swiftSettings: plantedFaults),
             .target(
@@ -101,13 +103,13 @@ let package = Package(
             .target(name: "Identities", dependencies: ["Policies"], swiftSettings: strict),
             .target(
                 name: "Gateway",
-                dependencies: ["Secrets", "SecretStore", "Requests", "Access", "Policies", "Identities", "JSON", "Keyring", "OpenSSL", "Telemetry", nioCore, nioPosix, nioTLS, logging],
+                dependencies: ["AuditTrail", "ByteCodec", "Secrets", "SecretStore", "Requests", "Access", "Policies", "Identities", "JSON", "Keyring", "OpenSSL", "Telemetry", nioCore, nioPosix, nioTLS, logging],
                 swiftSettings: strict),
             .executableTarget(
                 name: "conclave",
                 dependencies: [
                     "Gateway", "Secrets", "Node", "Regions", "ClusterIdentity", "Raft", "Requests", "SecretStore", "Access", "Keyring", "OpenSSL", "PeerLinks", "Telemetry", "Files", "JSON", "CLinux", nioCore,
-                    nioPosix, nioHTTP1, logging, "Yams",
+                    nioPosix, nioHTTP1, logging, "Yams", "AuditTrail",
                     .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 ],
                 swiftSettings: strict),
