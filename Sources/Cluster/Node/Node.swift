@@ -1,3 +1,4 @@
+internal import AuditTrail
 internal import Keyring
 package import Logging
 package import NIOCore
@@ -136,6 +137,9 @@ package final class Node: ReplicatedLog {
         mutation.basis = max(applier.appliedIndex, 1)
         mutation.level = board.featureLevel
         guard mutation.command.level <= mutation.level else { return completion(.failure(.needsUpgrade)) }
+        mutation.origin = settings.trail.map { trail in
+            Origin(node: id, recordCount: trail.head.count, call: mutation.origin?.call ?? OpenRecord.current?.record)
+        }
         let sealed = keyring.sealLogEntry(mutation.encode().span.bytes)
         let deadline = BootClock.now + .milliseconds(settings.requestMilliseconds)
         let command = Raft.Command(sealed, onlyIfTerm: term, featureLevel: mutation.level.rawValue)

@@ -1,3 +1,4 @@
+package import AuditTrail
 package import Raft
 internal import SecretStore
 
@@ -32,6 +33,9 @@ package struct NodeSettings: Sendable {
     package var readsMax = 10_000
     /// Size of the log's segments, in bytes.
     package var segmentByteCount = 64 << 20
+
+    /// If the node keeps one, its proposals leave their records in the state: see ``AuditDebt``.
+    package var trail: Trail?
 
     package init(
         logDirectory: String, snapshotDirectory: String, clusterTag: UInt64, id: NodeID, incarnation: Incarnation, founding: Membership

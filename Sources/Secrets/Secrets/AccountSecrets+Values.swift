@@ -1,3 +1,4 @@
+internal import AuditTrail
 package import Keyring
 internal import Logging
 package import OpenSSL
@@ -34,6 +35,7 @@ extension AccountSecrets {
             let opener = try cluster.store.keyring.opener(wrappedDataKey: stored.value.wrappedDataKey.span.bytes, for: stored.context)
             let bytes = try opener.open(stored.value.ciphertext.span.bytes)
             cluster.accessRecorder.record(stored, at: now)
+            audit?.add { $0.add(reading: stored) }
             return OpenValue(stored: stored, bytes: bytes, opener: opener)
         } catch {
             cluster.logger.error("a stored value does not decrypt", metadata: ["error": "\(error)"])

@@ -1,3 +1,4 @@
+internal import AuditTrail
 internal import Keyring
 internal import NIOCore
 package import SecretStore
@@ -42,9 +43,13 @@ extension AccountSecrets {
     ///
     /// - Parameter owner: The account of what it touches, if that is another one.
     package func propose(_ command: Command, in owner: AccountID? = nil) -> Reply<Outcome> {
-        let mutation = Mutation(
+        var mutation = Mutation(
             account: owner ?? account, at: now, keyTerm: cluster.store.keyring.currentTerm, permit: permit, command: command)
         let promise = eventLoop.makePromise(of: Outcome.self)
+        if let audit {
+            mutation.origin = Origin(audit)
+            promise.futureResult.whenSuccess { outcome in audit.add { $0.add(outcome, of: command) } }
+        }
         cluster.log.propose(mutation) { result in
             switch result {
             case .success(let outcome): promise.succeed(outcome)

@@ -1,3 +1,4 @@
+package import AuditTrail
 package import NIOCore
 package import SecretStore
 
@@ -15,6 +16,8 @@ package struct AccountSecrets: Sendable {
     package var isCurrent: Bool
     /// By what the caller was allowed what it does. Changes carry it; see ``Mutation/permit``.
     package var permit: Permit?
+    /// The call's record, if the node keeps a trail. It is told what is decrypted and changed, and changes carry it.
+    package var audit: OpenRecord?
 
     /// The ARN of a secret of this account.
     package func arn(of secret: SecretReference) -> SecretARN { cluster.store.scope.arn(account: account, secret) }

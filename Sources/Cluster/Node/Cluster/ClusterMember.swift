@@ -33,6 +33,8 @@ package final class ClusterMember: Sendable {
         package var protocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] = [:]
         /// The one of ``protocols`` that is for nodes of other clusters, if there is one.
         package var guests: GuestProtocol?
+        /// Answers what another node asks by ``ClusterMember/askAudit(of:_:)``.
+        package var answerAudit: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
 
         package init(
             node: NodeSettings, identity: NodeIdentity, identityFile: String, knownNodesFile: String, upgradeHoldFile: String, listenHost: String,
@@ -134,6 +136,13 @@ package final class ClusterMember: Sendable {
     /// Asks every peer how it stands, and waits until each has answered or failed to.
     package func look() async throws -> ClusterView {
         try await node.eventLoop.flatSubmit { [desk] in desk.value.askStatuses().map { desk.value.view() } }.get()
+    }
+
+    /// Asks a peer about its audit trail. One of a release without a trail answers nothing.
+    package func askAudit(of peer: NodeID, _ question: ByteBuffer) async throws -> ByteBuffer {
+        try await node.eventLoop.flatSubmit { [transport] in
+            transport.request(to: peer, kind: PeerQuestion.audit.rawValue, body: question, timeout: .seconds(20)).map(\.body)
+        }.get()
     }
 
     /// What was seen at most a second ago, without waiting; nil in the first second.

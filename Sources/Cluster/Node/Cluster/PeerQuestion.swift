@@ -4,4 +4,6 @@ enum PeerQuestion: UInt16 {
     case status = 1
     /// Hand the leadership over; the body is the id of the node that shall lead (8 bytes), or empty. The answer is a sentence, or empty for done.
     case transferLeadership = 2
+    /// About the node's audit trail; see ``ClusterMember/Configuration/answerAudit``.
+    case audit = 3
 }

@@ -1,5 +1,5 @@
 package import Raft
-internal import SecretStore
+package import SecretStore
 internal import Synchronization
 
 /// What a node is at the moment, for threads other than the driver's: a copy, a moment old.
@@ -35,7 +35,7 @@ package final class NodeBoard: Sendable {
         set { currentAsOfNanoseconds.store(newValue?.nanoseconds ?? 0, ordering: .relaxed) }
     }
     /// What every member knows, as far as it is committed here. It never falls.
-    var featureLevel: FeatureLevel { FeatureLevel(rawValue: level.load(ordering: .relaxed)) }
+    package var featureLevel: FeatureLevel { FeatureLevel(rawValue: level.load(ordering: .relaxed)) }
     package var facts: Facts { state.withLock { $0 } }
 
     func update(from core: RaftCore) {

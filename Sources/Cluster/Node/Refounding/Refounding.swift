@@ -97,9 +97,11 @@ package struct Refounding: Sendable {
         to log: WriteAheadLog<PosixLogDirectory>, behind last: EntryID, term: Term, _ alone: Membership, founder: Founder, at time: Timestamp,
         reset: SnapshotMeta? = nil, endsRecovery: Bool = false
     ) throws {
-        let mutation = Mutation(
+        var mutation = Mutation(
             account: .nobody, at: time, keyTerm: store.keyring.currentTerm, level: FeatureLevel(rawValue: alone.featureLevel),
             command: .cluster(.refound(by: founder)))
+        // It goes on record as soon as the node runs with a trail.
+        mutation.origin = Origin(node: settings.id, recordCount: 0, call: nil)
         let command = Raft.Command(store.keyring.sealLogEntry(mutation.encode().span.bytes), featureLevel: alone.featureLevel)
         let membership = EntryID(term: term, index: last.index.next)
         let refounding = EntryID(term: term, index: membership.index.next)

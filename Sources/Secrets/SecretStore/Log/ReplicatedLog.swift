@@ -98,7 +98,7 @@ extension Mutation {
                 secret.name
             case .region(let command): command.secret
             case .function(.complete(_, _, let secret, _)): secret
-            case .recordAccess, .createAccount, .putAccessKey, .changeIdentities, .cluster, .migrate, .backups, .pods, .function: nil
+            case .recordAccess, .createAccount, .putAccessKey, .changeIdentities, .cluster, .migrate, .backups, .pods, .function, .anchorTrail: nil
             }
         return name.map { SecretKey(account: account, name: $0) }
     }
@@ -139,7 +139,7 @@ extension Command {
         case .putAccessKey, .changeIdentities, .region(.accounts(.store)): true
         // Neither is the policy of a function read behind a commit. And what ends an invocation in silence does not name its secret.
         case .function(.put), .function(.expire): true
-        case .function, .rotation: false
+        case .function, .rotation, .anchorTrail: false
         case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .tagResource, .untagResource,
             .putResourcePolicy, .deleteResourcePolicy, .recordAccess, .purgeDeletedSecret, .createAccount, .cluster, .region, .migrate, .backups, .pods:
             false
@@ -161,7 +161,7 @@ extension Command {
             true
         case .updateSecret(let change): change.type != nil
         case .function(.put), .rotation(_, .rotate): true
-        case .function, .rotation: false
+        case .function, .rotation, .anchorTrail: false
         // Then another region has the primary from now on.
         case .region(.settle(_, let settlements)): settlements.contains { $0.result == .takenOver }
         case .createSecret, .putSecretValue, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .recordAccess, .purgeDeletedSecret,

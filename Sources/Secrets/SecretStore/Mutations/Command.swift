@@ -38,6 +38,8 @@ package enum Command: Equatable, Sendable {
     case region(RegionCommand)
     indirect case rotation(SecretReference, RotationCommand)
     indirect case function(FunctionCommand)
+    /// The mutation's account plays no part.
+    indirect case anchorTrail(AnchorTrail)
     /// Moves the next rows to the layout of the state's level; see ``Migration``.
     case migrate
 }
@@ -52,7 +54,7 @@ extension Command {
             .first
         case .migrate: .second
         case .changeIdentities: .fourth
-        case .backups, .pods, .region, .rotation, .function: .fifth
+        case .backups, .pods, .region, .rotation, .function, .anchorTrail: .fifth
         }
     }
 }

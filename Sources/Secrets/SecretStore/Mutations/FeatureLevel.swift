@@ -34,7 +34,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// Accounts have users, groups, roles and policies, and a write says by which of them it was allowed.
     package static let fourth = Self(rawValue: 3)
     /// Secrets are rotated and have replicas in other regions, the cluster saves snapshots by itself, and pods of Kubernetes join by themselves. A
-    /// write says what was known of its secret when it was allowed, and a session which key began it.
+    /// write says what was known of its secret when it was allowed, and a session which key began it. Audit trails are anchored.
     package static let fifth = Self(rawValue: 4)
     /// The highest that this program knows.
     package static let newest = fifth

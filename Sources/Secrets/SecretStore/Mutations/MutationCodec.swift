@@ -3,6 +3,7 @@ import Keyring
 import Requests
 
 /// The encoding of mutations in the replicated log: `format | id | account | time | key term | basis | level | permit | command tag | members`.
+/// One with an origin has `6 | origin` before all that.
 ///
 /// Format 4 lacks the permit's protection, and format 3 all of the permit, which is none then. At the first level, format 2 lacks the level, too,
 /// and format 1 the basis, which is none then; every value has one encoding. Once written, a format is read for ever: a change of any member is a
@@ -13,10 +14,15 @@ extension Mutation {
     private static let formatWithLevel: UInt8 = 3
     private static let formatWithAccounts: UInt8 = 4
     private static let formatWithPermit: UInt8 = 5
+    private static let originMark: UInt8 = 6
 
     /// The bytes that the log seals.
     package func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 512)
+        if let origin, level >= .fifth {
+            writer.write(Self.originMark)
+            origin.write(to: &writer)
+        }
         writer.write(format)
         writer.write(id.high)
         writer.write(id.low)
@@ -43,7 +49,9 @@ extension Mutation {
     /// - Throws: ``DecodingFailure`` for bytes that ``encode()`` cannot have made. Never traps.
     package init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            let format = try reader.number(UInt8.self)
+            var format = try reader.number(UInt8.self)
+            let origin = format == Self.originMark ? try Origin.read(from: &reader) : nil
+            if origin != nil { format = try reader.number() }
             guard (Self.formatWithoutBasis...Self.formatWithPermit).contains(format) else { throw .unknownValue }
             var mutation = Mutation(
                 id: ProposalID(high: try reader.number(), low: try reader.number()), account: try reader.account(),
@@ -57,6 +65,8 @@ extension Mutation {
                 guard format == mutation.format else { throw .unknownValue }
             default: break
             }
+            guard origin == nil || mutation.level >= .fifth else { throw .unknownValue }
+            mutation.origin = origin
             mutation.command = try reader.command()
             return mutation
         }
@@ -87,6 +97,7 @@ private enum CommandTag: UInt8 {
     case region = 20
     case rotation = 21
     case function = 22
+    case anchorTrail = 23
 }
 
 extension ByteWriter {
@@ -156,6 +167,9 @@ extension ByteWriter {
         case .pods(let command):
             write(CommandTag.pods)
             write(command)
+        case .anchorTrail(let command):
+            write(CommandTag.anchorTrail)
+            write(raw: command.encode())
         case .migrate: write(CommandTag.migrate)
         case .backups(let command):
             write(CommandTag.backups)
@@ -282,6 +296,7 @@ extension ByteReader {
         case .createAccount: return .createAccount
         case .cluster: return .cluster(try clusterCommand())
         case .pods: return .pods(try podsCommand())
+        case .anchorTrail: return .anchorTrail(try AnchorTrail(from: &self))
         case .migrate: return .migrate
         case .backups: return .backups(try backupCommand())
         case .region: return .region(try regionCommand())

@@ -54,7 +54,9 @@ extension Transition {
     fileprivate mutating func execute(in txn: inout WriteTransaction) throws -> Outcome {
         do {
             try checkAccess(in: txn)
-            return try run(in: &txn)
+            let outcome = try run(in: &txn)
+            if let origin = mutation.origin { try leaveDebt(of: origin, for: outcome, in: &txn) }
+            return outcome
         } catch let failure as StoreFailure {
             precondition(changeCount == 0, "a command is refused before it changes anything")
             return .failed(failure)
@@ -84,6 +86,7 @@ extension Transition {
         case .region(let command): try execute(command, in: &txn)
         case .rotation(let secret, let command): try execute(command, on: secret, in: &txn)
         case .function(let command): try execute(command, in: &txn)
+        case .anchorTrail(let command): try execute(command, in: &txn)
         case .migrate: try migrate(in: &txn)
         case .backups(let command): try changeBackups(command, in: &txn)
         }

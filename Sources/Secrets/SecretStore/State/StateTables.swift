@@ -48,6 +48,8 @@ struct StateTables: Sendable {
     let invocations: StateTable
     /// Time -> what the leader looks after then. See ``Alarm``.
     let alarms: StateTable
+    /// Node -> sealed ``AuditAnchor``; node and log index -> sealed ``AuditDebt``.
+    let audit: StateTable
     /// Proposal id -> outcome, of the last ``Limits/proposalsRemembered`` positions.
     let proposals: StateTable
     /// Log index -> proposal id: the order in which proposals are forgotten.
@@ -77,6 +79,7 @@ struct StateTables: Sendable {
         code = try open("code")
         invocations = try open("invocations")
         alarms = try open("alarms")
+        audit = try open("audit")
         proposals = try open("proposals")
         proposalOrder = try open("proposalOrder")
         meta = try open(Self.metaName)
@@ -86,13 +89,13 @@ struct StateTables: Sendable {
     var all: [StateTable] {
         [
             secrets, values, policies, listing, deletions, accounts, accessKeys, nodes, joinTokens, cluster, proposals, proposalOrder, versions, identities,
-            regions, replication, deliveries, rotations, functions, code, invocations, alarms, meta,
+            regions, replication, deliveries, rotations, functions, code, invocations, alarms, audit, meta,
         ]
     }
 
     /// The names of ``all``: those of the first release, and behind them what came since.
     static let names =
         SnapshotFormat.tablesOfFirst + ["versions", "identities", "regions", "replication", "deliveries"]
-        + ["rotations", "functions", "code", "invocations", "alarms"]
+        + ["rotations", "functions", "code", "invocations", "alarms", "audit"]
     static let metaName = "meta"
 }

@@ -1,3 +1,4 @@
+internal import AuditTrail
 import ByteCodec
 import Keyring
 import LMDB
@@ -25,6 +26,8 @@ struct Transition: ~Copyable {
     private(set) var position: MachinePosition
     private var hasher: SHA256Hasher
     var memory: ApplyMemory
+    /// For the ``AuditDebt`` of this step.
+    var acts: [AuditRecord] = []
     /// Changes so far. A command that is refused has made none.
     private(set) var changeCount = 0
 

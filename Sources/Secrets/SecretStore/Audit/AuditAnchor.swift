@@ -1,0 +1,93 @@
+package import AuditTrail
+internal import ByteCodec
+package import Raft
+
+/// What the cluster knows of a node's trail. The node cannot take it back.
+package struct AuditAnchor: Equatable, Codable, Sendable {
+    /// The first ones are kept, and the last.
+    static let lossesMax = 64
+
+    package var head = ChainHead.empty
+    /// Records that were anchored, and that the node did not have any more when it started.
+    package var losses: [ClosedRange<UInt64>] = []
+
+    package init() {}
+}
+
+/// A node says how far its trail is, and which ``AuditDebt``s are in it.
+package struct AnchorTrail: Equatable, Sendable {
+    package static let paidMax = 8_192
+
+    let node: NodeID
+    /// The anchor that the node has compared its files with. The command is refused if there is another one by now.
+    let former: ChainHead
+    let head: ChainHead
+    let loss: ClosedRange<UInt64>?
+    let paid: [AuditDebt.Key]
+
+    package init(of node: NodeID, from former: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?, paid: [AuditDebt.Key]) {
+        (self.node, self.former, self.head, self.loss, self.paid) = (node, former, head, loss, paid)
+    }
+}
+
+extension AuditAnchor {
+    private static let format: UInt8 = 1
+
+    static func key(_ node: NodeID) -> ShortBytes {
+        ShortBytes {
+            $0.write(UInt8(0))
+            $0.write(node.raw)
+        }
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        head.write(to: &bytes)
+        bytes.write(list: losses) { $0.write(range: $1) }
+    }
+
+    init(reading reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        head = try ChainHead(from: &reader)
+        losses = try reader.list(max: Self.lossesMax) { reader throws(DecodingFailure) in try reader.range() }
+    }
+}
+
+extension AnchorTrail {
+    func encode() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.write(node.raw)
+        former.write(to: &bytes)
+        head.write(to: &bytes)
+        bytes.write(optional: loss) { $0.write(range: $1) }
+        bytes.write(list: paid) {
+            $0.write($1.node.raw)
+            $0.write($1.index)
+        }
+        return bytes
+    }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            of: NodeID(try reader.number()), from: try ChainHead(from: &reader), to: try ChainHead(from: &reader),
+            loss: try reader.optional { reader throws(DecodingFailure) in try reader.range() },
+            paid: try reader.list(max: Self.paidMax) { reader throws(DecodingFailure) in
+                AuditDebt.Key(node: NodeID(try reader.number()), index: try reader.number())
+            })
+    }
+}
+
+extension ByteWriter {
+    fileprivate mutating func write(range: ClosedRange<UInt64>) {
+        write(range.lowerBound)
+        write(range.upperBound)
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func range() throws(DecodingFailure) -> ClosedRange<UInt64> {
+        let (first, last) = (try number(UInt64.self), try number(UInt64.self))
+        guard first <= last else { throw .unknownValue }
+        return first...last
+    }
+}

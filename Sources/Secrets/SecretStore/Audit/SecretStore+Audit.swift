@@ -1,0 +1,34 @@
+internal import ByteCodec
+internal import Keyring
+internal import LMDB
+package import Raft
+
+extension SecretStore {
+    package func auditAnchor(of node: NodeID) throws -> AuditAnchor { try environment.read { txn in try auditAnchor(of: node, in: txn) } }
+
+    func auditAnchor(of node: NodeID, in txn: borrowing some Transaction & ~Copyable) throws -> AuditAnchor {
+        guard let row = try open(tables.audit, key: AuditAnchor.key(node).span.bytes, in: txn) else { return AuditAnchor() }
+        return try decode(tables.audit) {
+            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditAnchor(reading: &reader) }
+        }
+    }
+
+    /// The oldest ones.
+    package func auditDebts(of node: NodeID, limit: Int) throws -> [AuditDebt] {
+        try environment.read { txn in
+            var (debts, row) = ([AuditDebt](), [UInt8]())
+            try tables.audit.raw.forEach(prefix: AuditDebt.Key.prefix(node).span.bytes, in: txn) { key, sealed in
+                guard debts.count < limit else { return .stop }
+                guard let index = StateKeys.number(decoding: key.extracting(last: 8)) else { throw StoreError.corrupted(table: tables.audit.name) }
+                try keyring.openRecord(sealed, table: tables.audit.name, key: key, into: &row)
+                let place = AuditDebt.Key(node: node, index: index)
+                debts.append(try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditDebt.read(place, from: &reader) })
+                return .continue
+            }
+            return debts
+        }
+    }
+
+    /// Of all accounts, with those that are scheduled for deletion.
+    package func secretCount() throws -> Int { try environment.read { txn in try tables.secrets.raw.count(in: txn) } }
+}
