@@ -155,6 +155,8 @@ extension Transition {
         let key = StateKeys.delivery(to: region, secret: settlement.number)
         guard var row = try store.deliveryRow(to: region, settlement.number, in: txn) else { return }
         let isOver = settlement.result == .done ? settlement.isWhole : settlement.result != .incomplete
+        let secret = store.scope.arn(account: row.key.account, SecretReference(name: row.key.name, suffix: row.suffix))
+        if isOver { note("ReplicationSent", on: secret, region: region, settlement.result) }
         if isOver, settlement.position == row.position {
             try delete(tables.deliveries, key: key.span.bytes, in: &txn)
         } else if isOver {

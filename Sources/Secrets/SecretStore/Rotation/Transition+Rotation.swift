@@ -132,6 +132,7 @@ extension Transition {
     /// Stores a rotation, and brings its invocation and its alarm in line with it.
     mutating func save(_ rotation: SecretRotation, of record: SecretRecord, replacing old: SecretRotation, in txn: inout WriteTransaction) throws {
         guard rotation != old else { return }
+        noteEvents(of: rotation, since: old, record)
         var new = rotation
         if let key = new.invocation, new.run?.phase != .invoked, try withdraw(key, in: &txn) { new.invocation = nil }
         if new.invocation == nil, let run = new.run, run.phase == .ready {

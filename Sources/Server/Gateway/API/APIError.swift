@@ -29,6 +29,7 @@ struct APIError: Error, Equatable, Sendable {
         /// Of AWS Security Token Service alone.
         case securityToken(SecurityTokenCode)
         case lambda(LambdaCode)
+        case cloudTrail(CloudTrailCode)
         // Of AWS's front end.
         case serialization
         case serviceUnavailable
@@ -79,6 +80,7 @@ extension APIError.Code {
         case .identity(let code): form(code.rawValue, status: code.status)
         case .securityToken(let code): form(code.rawValue)
         case .lambda(let code): form(code.rawValue, status: code.status)
+        case .cloudTrail(let code): form(code.rawValue)
         case .serialization: form("SerializationException")
         // Not in the model: SDKs retry on the status.
         case .serviceUnavailable: form("ServiceUnavailableException", status: 503)

@@ -165,14 +165,14 @@ extension APIError.Code {
         case .validation: ErrorWireForm(status: 400, type: "ValidationError")
         // Errors of services that speak JSON.
         case .decryptionFailure, .encryptionFailure, .invalidNextToken, .invalidParameter, .invalidRequest, .limitExceeded, .malformedPolicyDocument,
-            .publicPolicy, .resourceExists, .resourceNotFound, .parameterNotFound, .identity, .securityToken, .lambda:
+            .publicPolicy, .resourceExists, .resourceNotFound, .parameterNotFound, .identity, .securityToken, .lambda, .cloudTrail:
             wire
         }
     }
 }
 
 extension AuthenticationFailure {
-    fileprivate var queryForm: ErrorWireForm {
+    var queryForm: ErrorWireForm {
         switch type {
         case "MissingAuthenticationTokenException": ErrorWireForm(status: 403, type: "MissingAuthenticationToken")
         case "UnrecognizedClientException": ErrorWireForm(status: 403, type: "InvalidClientTokenId")

@@ -8,6 +8,8 @@ struct Members {
     private let object: JSONValue
     private let prefix: String
     private(set) var problems = Problems()
+    /// The members that were read, if this is set to an empty list before.
+    var taken: [JSONMember]?
 
     init(_ object: JSONValue, prefix: String = "") {
         self.object = object
@@ -27,6 +29,7 @@ struct Members {
     mutating func optional<Kind: Shape>(_ name: String, _ shape: Kind) -> Kind.Value? {
         guard let value = object[name] else { return nil }
         if case .null = value { return nil }
+        taken?.append(JSONMember(name: name, value: value))
         return shape.read(value, at: MemberPath(prefix: prefix, name: name), &problems)
     }
 

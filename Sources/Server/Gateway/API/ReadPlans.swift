@@ -1,4 +1,5 @@
 internal import Access
+internal import AuditTrail
 internal import Keyring
 internal import NIOCore
 internal import OpenSSL
@@ -108,6 +109,8 @@ final class ReadPlan: Sendable {
     let protection: Protection?
     /// What was asked.
     let input: GetSecretValue.Input
+    /// What the long way would put on record.
+    let auditFields: AuditFields
     private let secret: SecretKey
     private let location: ValueLocation
     private let opener: ValueOpener
@@ -133,6 +136,12 @@ final class ReadPlan: Sendable {
         self.input = input
         resource = call.resource
         protection = call.protection
+        var fields = AuditFields()
+        if let audit = call.secrets.audit {
+            fields.add(.parameters, audit.record.fields[.parameters])
+            fields.add(reading: stored)
+        }
+        auditFields = fields
         opener = value.opener
         secret = SecretKey(account: stored.arn.account, name: stored.arn.name)
         location = stored.location

@@ -30,6 +30,7 @@ enum CreateAccessKey: IAMOperation {
         let id = AccessKeyID.make(prefix: .longTerm, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let secret = AccessKey.random(account: account, generation: 0).secret
         let wrapped = call.services.secrets.store.keyring.wrapCredential(secret, accessKeyID: id, account: account)
+        call.record(issued: id)
         return try call.changeIdentities { iam throws(IdentityFailure) in
             Output(
                 key: try iam.createAccessKey(of: try call.user(input.request.userName), id: id, wrappedSecret: wrapped, at: call.second),

@@ -146,6 +146,12 @@ package struct JSONWriter: ~Copyable {
         needsComma = false
     }
 
+    /// The value of a member, which is JSON already.
+    mutating func value(json: String) {
+        raw(Array(json.utf8))
+        needsComma = true
+    }
+
     // MARK: Members
 
     package mutating func member(_ name: StaticString, _ value: String) {

@@ -140,7 +140,8 @@ enum BatchGetSecretValue: Operation {
                 try call.value(of: call.secret, VersionSelector())
             }
         }.map { result in
-            switch result {
+            if case .failure(let error) = result { call.record(error, for: id) }
+            return switch result {
             case .success(let value): .value(SecretValueOutput(value))
             case .failure(let error): .failure(Failure(secretID: id, error: error))
             }

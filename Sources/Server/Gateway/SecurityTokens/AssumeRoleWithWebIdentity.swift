@@ -48,6 +48,7 @@ enum AssumeRoleWithWebIdentity: Operation {
         let token = try webIdentity { () throws(WebIdentityFailure) in try WebIdentityToken(input.token, now: call.second) }
         return try call.identities(of: account).map { identities throws(APIError) in
             let (identity, provider) = try verify(token, in: account, identities, call)
+            call.record(identity, of: provider.arn, in: account)
             try webIdentity { () throws(WebIdentityFailure) in
                 try identity.checkIsAllowed(role: input.role)
                 try checkLimits(of: identity)

@@ -113,6 +113,7 @@ struct NewSession: Sendable {
             throw APIError(.securityToken(.packedPolicyTooLarge), error.message)
         }
         principal = Principal(.session(session), in: account, accessKeyID: id, partition: call.services.scope.partition)
+        call.record(issued: id, to: principal)
     }
 
     func write(to xml: inout XMLWriter) {

@@ -1,4 +1,5 @@
 internal import Access
+internal import AuditTrail
 internal import Gateway
 internal import Node
 internal import OpenSSL
@@ -59,6 +60,10 @@ extension AdminDesk.Answer {
 
     /// The only time that the secret of a key is shown: see ``ShownKey``.
     fileprivate init(showing key: AccessKey) {
+        OpenRecord.current?.add {
+            $0.add(.account, key.principal.account)
+            $0.add(.issuedKey, key.id)
+        }
         let names = #"{"account":"\#(key.principal.account)","access_key_id":"\#(key.id)","secret_access_key":""#
         self.init(body: SecretBytes(names, key.secret, #""}"#))
     }
