@@ -1,4 +1,5 @@
 package import Access
+internal import AuditTrail
 package import Logging
 package import NIOCore
 internal import JSON
@@ -48,6 +49,11 @@ package final class APIResponder: Responder {
             var call = try identify(request, for: endpoint, on: eventLoop)
             exchange.caller = call.principal
             exchange.staleRead = call.staleRead
+            if let recorder = services.recorder {
+                exchange.audit = recorder.begin(call, request)
+                call.secrets.audit = exchange.audit?.open
+                guard !recorder.trail.refusesCalls else { throw .refused(.unrecorded) }
+            }
             guard services.quota.admits(call.principal, at: call.now) else { throw .refused(.throttled) }
             services.uses.note(call)
             if endpoint.operation.isRemembered {
@@ -127,6 +133,7 @@ package final class APIResponder: Responder {
     private func answer(_ plan: ReadPlan, _ call: inout Call, _ exchange: inout Exchange) -> Answer {
         do throws(APIError) {
             if let body = try services.authorizer.recall(plan, call, { plan.answer(at: call.now, services.secrets) }) {
+                call.secrets.audit?.add { $0.add(plan.auditFields) }
                 return finish(.success(body), exchange)
             }
         } catch {
@@ -137,8 +144,20 @@ package final class APIResponder: Responder {
         return plan.question.withBody { perform($0, &call, &exchange) }
     }
 
-    /// The only way out of a request: here everything about it is known.
+    /// The only way out of a request: here everything about it is known. Its record is on disk before its answer leaves.
     private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange) -> Answer {
+        guard let recorder = services.recorder else { return .now(response(result, exchange)) }
+        let refusal: Refusal? = if case .failure(let error) = result { Refusal(error) } else { nil }
+        guard let written = recorder.end(exchange, refusal, services) else { return .now(response(result, exchange)) }
+        return .later(
+            written.map { [self] isWritten in
+                if isWritten || recorder.trail.failureMode == .carryOn { return response(result, exchange) }
+                if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
+                return response(.failure(APIError.unrecorded), exchange)
+            })
+    }
+
+    private func response(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange) -> HTTPResponse {
         var response: HTTPResponse
         var error: String?
         switch result {
@@ -154,7 +173,7 @@ package final class APIResponder: Responder {
         }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
         record(exchange, status: response.status, error: error)
-        return .now(response)
+        return response
     }
 
     /// Tells the operator why a call was refused, where the caller may not know it: one line a second at most.

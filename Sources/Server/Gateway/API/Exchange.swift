@@ -15,6 +15,8 @@ struct Exchange: Sendable {
     var resource = Resource.any
     /// How old the answer may be, if the caller does not insist on the newest state.
     var staleRead: StaleRead?
+    /// Its record, from when the caller is known, on a node with an audit trail.
+    var audit: CallRecorder.Ticket?
 
     init(_ request: borrowing HTTPRequest) {
         id = request.id

@@ -1,3 +1,4 @@
+internal import AuditTrail
 internal import JSON
 internal import NIOCore
 internal import Policies
@@ -95,9 +96,12 @@ extension Operation {
     /// Reads the members of a request and checks them against their shapes.
     static func prepare(_ body: JSONValue, _ call: Call) throws(APIError) -> PreparedCall {
         var members = Members(body)
+        if call.secrets.audit != nil { members.taken = [] }
         let input = Input(reading: &members)
         if let error = members.problems.error { throw error }
-        return PreparedCall(resource: try resource(of: input, call), condition: { condition($0, of: input) }, alsoNeeds: alsoNeeds(input, call)) {
+        let resource = try resource(of: input, call)
+        call.secrets.audit?.add { RecordedParameters.add(members.taken ?? [], to: &$0) }
+        return PreparedCall(resource: resource, condition: { condition($0, of: input) }, alsoNeeds: alsoNeeds(input, call)) {
             call throws(APIError) in try run(input, call).map { output in encode(output, call) }
         }
     }

@@ -1,4 +1,5 @@
 internal import Access
+internal import AuditTrail
 
 /// An operation as requests find it.
 final class Endpoint: Sendable {
@@ -11,12 +12,15 @@ final class Endpoint: Sendable {
     /// Tells who signed a request for it.
     let verifier: RequestVerifier
     let counts: RequestCounts
+    /// What the record of each call begins with.
+    let auditFields: AuditFields
 
     init(_ service: Service, _ operation: any Operation.Type, _ verifier: RequestVerifier, _ counts: RequestCounts) {
         self.service = service
         self.operation = operation
         self.verifier = verifier
         self.counts = counts
+        auditFields = AuditFields(operation, of: service)
         action = "\(service.name):\(operation.action)"
         rest = operation as? any RESTOperation.Type
     }
@@ -35,6 +39,7 @@ struct Router: Sendable {
             let verifier = verifier(service.name)
             for operation in service.operations {
                 let endpoint = Endpoint(service, operation, verifier, counters.counts(of: operation, in: service))
+                if let prefix = service.otherTargetPrefix { add(endpoint, target: Array((prefix + operation.name).utf8)) }
                 switch service.format {
                 case .json(let prefix): add(endpoint, target: Array((prefix + operation.name).utf8))
                 case .query(let version, _): byAction[Self.key(operation.name, version)] = endpoint

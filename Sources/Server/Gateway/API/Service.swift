@@ -9,8 +9,10 @@ struct Service: Sendable {
     let name: String
     let format: WireFormat
     let operations: [any Operation.Type]
+    /// What some SDKs send in place of the format's prefix.
+    var otherTargetPrefix: String?
 
-    static let all: [Service] = [.secretsManager, .iam, .securityTokens, .parameterStore, .lambda, .conclave]
+    static let all: [Service] = [.secretsManager, .iam, .securityTokens, .parameterStore, .lambda, .cloudTrail, .conclave]
 }
 
 /// How a service reads what it is asked, and writes what it answers.

@@ -14,6 +14,8 @@ package final class Services: Sendable {
     let authorizer: Authorizer
     let quota: RequestQuota
     let uses: UseRecorder
+    /// Nil on a node without an audit trail.
+    let recorder: CallRecorder?
     /// Whether a secret may be rotated every few seconds.
     let takesShortSchedules: Bool
     private let clock: @Sendable () -> Timestamp
@@ -22,7 +24,8 @@ package final class Services: Sendable {
     ///   - requestsPerSecondMax: Of each user and role; 0 for no limit.
     ///   - clock: The wall clock.
     package init(
-        secrets: ClusterSecrets, requestsPerSecondMax: Int = 0, takesShortSchedules: Bool = false, clock: @escaping @Sendable () -> Timestamp
+        secrets: ClusterSecrets, requestsPerSecondMax: Int = 0, takesShortSchedules: Bool = false, recorder: CallRecorder? = nil,
+        clock: @escaping @Sendable () -> Timestamp
     ) {
         self.secrets = secrets
         identities = IdentityDirectory(store: secrets.store, applier: secrets.applier)
@@ -30,6 +33,7 @@ package final class Services: Sendable {
         quota = RequestQuota(perSecondMax: requestsPerSecondMax)
         uses = UseRecorder(secrets, identities)
         self.clock = clock
+        self.recorder = recorder
         self.takesShortSchedules = takesShortSchedules
         pageTokens = PageTokens(keyring: secrets.store.keyring)
         sessionTokens = SessionTokens(secrets.store)

@@ -5,8 +5,8 @@ package struct RequestID: Hashable, Sendable, CustomStringConvertible {
     /// Length of the text form, in bytes.
     static let textByteCount = 36
 
-    private let high: UInt64
-    private let low: UInt64
+    let high: UInt64
+    let low: UInt64
 
     init(high: UInt64, low: UInt64) {
         // Version 4 and variant 10 of RFC 9562.

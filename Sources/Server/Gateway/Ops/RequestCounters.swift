@@ -23,6 +23,11 @@ package final class RequestCounters: Sendable {
         }
     }
 
+    /// Of each operation of Secrets Manager, whatever the outcome.
+    package var secretsManagerCalls: [(operation: String, count: UInt64)] {
+        all.filter { $0.labels[0].1 == Service.secretsManager.name }.map { ($0.labels[1].1, $0.counts.durations.reading.count) }
+    }
+
     /// How long requests took.
     package var durations: [(labels: [(String, String)], reading: LatencyHistogram.Reading)] {
         all.map { ($0.labels, $0.counts.durations.reading) }

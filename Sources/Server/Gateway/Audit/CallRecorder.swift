@@ -1,0 +1,84 @@
+internal import Access
+package import AuditTrail
+internal import NIOCore
+internal import SecretStore
+internal import Secrets
+internal import Synchronization
+
+/// Makes the records of calls. Safe from any thread.
+package final class CallRecorder: Sendable {
+    /// A record, and where its call waits for the disk. A class, so that an ``Exchange`` grows by one reference.
+    final class Ticket: Sendable {
+        let open: OpenRecord
+        fileprivate let eventLoop: any EventLoop
+
+        fileprivate init(_ record: AuditRecord, on eventLoop: any EventLoop) { (open, self.eventLoop) = (OpenRecord(record), eventLoop) }
+    }
+
+    private struct Strangers {
+        static let addressesMax = 16
+
+        var errors: [String: Int] = [:]
+        var addresses: Set<String> = []
+    }
+
+    private static let userAgentByteCountMax = 1_024
+
+    let trail: Trail
+    let cluster: any ClusterTrails
+    /// Calls of LookupEvents that are under way.
+    let lookups = Atomic(0)
+    private let strangers = Mutex(Strangers())
+
+    package init(_ trail: Trail, cluster: any ClusterTrails) { (self.trail, self.cluster) = (trail, cluster) }
+
+    /// Who asks for what.
+    func begin(_ call: Call, _ request: borrowing HTTPRequest) -> Ticket {
+        var fields = AuditFields(capacity: 768)
+        fields.add(call.endpoint.auditFields)
+        fields.add(caller: call.principal, in: call.services.scope)
+        fields.add(.address, call.source?.ipAddress)
+        request.withHeader("user-agent") { fields.add(.userAgent, utf8: $0.extracting(first: Self.userAgentByteCountMax)) }
+        return Ticket(AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)), on: call.eventLoop)
+    }
+
+    /// Adds what came of the call, and hands its record to the trail.
+    ///
+    /// - Returns: Whether it is on disk. Nil for a stranger's request, which is only counted.
+    func end(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services) -> EventLoopFuture<Bool>? {
+        guard let ticket = exchange.audit, case var record = ticket.open.record, record.fields.has(.callerType) else {
+            strangers.withLock { strangers in
+                strangers.errors[refusal?.type ?? "", default: 0] += 1
+                if strangers.addresses.count < Strangers.addressesMax, let address = exchange.source?.ipAddress {
+                    strangers.addresses.insert(address)
+                }
+            }
+            return nil
+        }
+        // A caller who was refused may look its record up, and must not learn from it whether the secret exists.
+        record.fields.add(exchange.resource, in: services.scope, lookingInto: refusal == nil ? services.secrets.store : nil)
+        if case .refused(let error) = refusal {
+            record.fields.add(error, in: exchange.format)
+        } else {
+            record.fields.add(.outcome, AuditOutcome.ok.rawValue)
+        }
+        return trail.append(record, on: ticket.eventLoop)
+    }
+
+    /// One record's worth about all requests without a proved caller since the last time; nil if there were none.
+    package func takeStrangers() -> AuditFields? {
+        let seen = strangers.withLock { exchange(&$0, with: Strangers()) }
+        guard !seen.errors.isEmpty else { return nil }
+        var fields = AuditFields(
+            .read, "UnidentifiedRequests",
+            ["count": "\(seen.errors.values.reduce(0, +))", "addresses": seen.addresses.sorted().joined(separator: " ")])
+        for (error, count) in seen.errors.sorted(by: <) { fields.add(.detail, "\(error)=\(count)") }
+        fields.add(.callerType, "Unknown")
+        return fields.with(.failed)
+    }
+}
+
+extension APIError {
+    static let unrecorded = APIError(
+        .serviceUnavailable, "This node cannot write its audit trail, and answers no calls until it can. Try another node.")
+}

@@ -1,0 +1,67 @@
+internal import AuditTrail
+internal import JSON
+internal import NIOCore
+
+/// Which members of a request go on record: those named here, if the operation takes them and all of its input is well-formed. A new member stays
+/// out until it is named. Values, tokens, and the code, variables, payloads and output of functions never are.
+enum RecordedParameters {
+    /// Of one member: more than the longest policy.
+    private static let byteCountMax = 48 << 10
+
+    private static let names = """
+        AccessKeyId AccountAlias Action ActionNames AddReplicaRegions Architectures AssumeRolePolicyDocument AttributeKey AttributeValue
+        AutomaticallyAfterDays BlockPublicPolicy CallerArn ClientID ClientIDList ClientRequestToken CodeSha256 Description DryRun Duration
+        DurationSeconds EndTime Filters ForceDeleteWithoutRecovery ForceOverwriteReplicaSecret FunctionName GroupName Handler IncludeDeprecated
+        IncludePlannedDeletion InstanceProfileName InvocationType IsError Key KmsKeyId LookupAttributes MaxItems MaxResults MaxSessionDuration
+        MemorySize MoveToVersionId Name Names NewGroupName NewPath NewUserName OpenIDConnectProviderArn PasswordLength Path PathPrefix
+        PermissionsBoundary Policy PolicyArn PolicyArns PolicyDocument PolicyName PolicySourceArn Principal RecoveryWindowInDays Region
+        RemoveFromVersionId RemoveReplicaRegions ResourcePolicy Role RoleArn RoleName RoleSessionName RotateImmediately RotationLambdaARN
+        RotationRules Runner Runtime ScheduleExpression SecretId SecretIdList SetAsDefault SortBy SortOrder SourceAccount SourceArn SourceIdentity
+        StartTime StatementId Status TagKeys Tags ThumbprintList Timeout TransitiveTagKeys Type Url UserName Value Values VersionId VersionStage
+        VersionStages WithDecryption arn
+        """
+
+    /// As CloudTrail spells them.
+    private static let spellings = Dictionary(
+        uniqueKeysWithValues: names.split(whereSeparator: \.isWhitespace).map { (String($0), MemberPath.lowerCamelCase(String($0))) })
+
+    static func add(_ members: [JSONMember], to fields: inout AuditFields) {
+        guard !members.isEmpty else { return }
+        var json = JSONWriter()
+        write(.object(members), to: &json)
+        let text = json.finish()
+        fields.add(.parameters, utf8: text.readableBytesSpan)
+    }
+
+    private static func write(_ value: JSONValue, to json: inout JSONWriter) {
+        switch value {
+        case .null, .secret: json.null()
+        case .bool(let flag): json.bool(flag)
+        case .number(let number): json.number(number)
+        case .string(let text): json.string(text)
+        case .array(let values):
+            json.beginArray()
+            for value in values { write(value, to: &json) }
+            json.endArray()
+        case .object(let members):
+            json.beginObject()
+            for member in members {
+                guard let name = spellings[member.name] else { continue }
+                json.name(name)
+                write(byteCount(member.value) <= byteCountMax ? member.value : .string("TOO_LONG"), to: &json)
+            }
+            json.endObject()
+        }
+    }
+
+    /// About how long it is written.
+    private static func byteCount(_ value: JSONValue) -> Int {
+        switch value {
+        case .null, .secret, .bool: 6
+        case .number(let number): number.text.utf8.count + 1
+        case .string(let text): text.utf8.reduce(3) { $0 + ($1 < 0x20 ? 6 : $1 == 0x22 || $1 == 0x5C ? 2 : 1) }
+        case .array(let values): values.reduce(3) { $0 + byteCount($1) }
+        case .object(let members): members.reduce(3) { spellings[$1.name] == nil ? $0 : $0 + $1.name.utf8.count + 3 + byteCount($1.value) }
+        }
+    }
+}
