@@ -13,7 +13,7 @@ struct Conclave: AsyncParsableCommand {
         version: version,
         subcommands: [
             DevCommand.self, Serve.self, Check.self, ClusterCommands.self, AccountCommands.self, AccessCommands.self, RegionCommands.self, AgentCommands.self,
-            RotationCommands.self, FunctionCommands.self, ImportCommands.self, Operator.self,
+            RotationCommands.self, FunctionCommands.self, AuditCommands.self, SecretCommands.self, ImportCommands.self, Operator.self,
         ])
 
     static func main() async {

@@ -1,4 +1,5 @@
 internal import Access
+internal import AuditTrail
 internal import ClusterIdentity
 internal import Gateway
 internal import Glibc
@@ -51,30 +52,40 @@ struct NodeProcess {
         // Never shut down: the look-up of a peer's name may end after everything else.
         let nodeGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: work)
         let regions = RegionDoor(store: data.store, group: MultiThreadedEventLoopGroup.singleton)
-        let member = try await start(data, identity, regions, on: nodeGroup.next(), process)
+        let trail = try settings.audit.map { try Trail(of: identity.node, in: directory, $0, keyring: keyring, logger: logger) }
+        let member = try await start(data, identity, regions, trail, on: nodeGroup.next(), process)
+        let trails = AuditDesk(member: member, store: data.store, trail: trail)
+        let audit = await startAudit(trails)
         let sealNotice = Task { await SealNotice.run(of: member.node, store: data.store) }
         defer { sealNotice.cancel() }
         let snapshots = SharedSnapshots(store: data.store, settings: settings, logger: logger)
-        let desk = AdminDesk(member: member, keyring: keyring, access: access, snapshots: snapshots, regions: regions)
+        let desk = AdminDesk(member: member, keyring: keyring, access: access, snapshots: snapshots, regions: regions, audit: trails)
         let admin = try await AdminServer.start(at: directory.adminSocket, desk: desk, group: MultiThreadedEventLoopGroup.singleton)
         let counters = RequestCounters()
         let shares = OpenFileShares(settings, logger: logger)
-        let ops = try await startOps(OpsPages(member: member, store: data.store, counters: counters, certificate: certificate, work: work), shares)
+        let pages = OpsPages(member: member, store: data.store, counters: counters, certificate: certificate, work: work, audit: audit)
+        let ops = try await startOps(pages, shares)
         if let record = try await clusterRecord(data.store, process) {
-            try await serveClients(data.store, member, snapshots, regions, region, record, counters, shares, process)
+            try await serveClients(data.store, member, snapshots, regions, region, record, counters, audit?.recorder, shares, process)
         } else {
             explainStop(process)
         }
         unlink(directory.opsAddressFile)
         await ops?.shutdown(grace: .seconds(1))
         await admin.close()
+        await audit?.close()
         await member.close()
         logger.notice("stopped")
     }
 
-    private func start(_ data: NodeData, _ identity: NodeIdentity, _ regions: RegionDoor, on eventLoop: any EventLoop, _ process: ProcessEvents)
-        async throws -> ClusterMember
-    {
+    private func startAudit(_ desk: AuditDesk) async -> NodeAudit? {
+        guard let trail = desk.trail, let settings = settings.audit else { return nil }
+        return await NodeAudit(trail, settings, desk, in: directory, logger: logger)
+    }
+
+    private func start(
+        _ data: NodeData, _ identity: NodeIdentity, _ regions: RegionDoor, _ trail: Trail?, on eventLoop: any EventLoop, _ process: ProcessEvents
+    ) async throws -> ClusterMember {
         if let own = try data.store.node(identity.node), own.state != .active {
             throw SettingsError(
                 description: "node \(identity.node) was removed from the cluster and cannot come back; join anew with an empty data directory")
@@ -85,6 +96,8 @@ struct NodeProcess {
             peerAddress: settings.peerAdvertise, version: Conclave.version)
         configuration.protocols = regions.protocols
         configuration.guests = regions.guests
+        configuration.node.trail = trail
+        configuration.answerAudit = { await TrailQuestion.answer($0, from: trail) }
         let logger = logger
         return try await Self.listening("peer-listen", settings.peerHost, settings.peerPort) {
             try await ClusterMember.start(
@@ -132,12 +145,12 @@ struct NodeProcess {
 
     private func serveClients(
         _ store: SecretStore, _ member: ClusterMember, _ snapshots: SharedSnapshots, _ regions: RegionDoor, _ region: String, _ record: ClusterRecord,
-        _ counters: RequestCounters, _ shares: OpenFileShares, _ process: ProcessEvents
+        _ counters: RequestCounters, _ recorder: CallRecorder?, _ shares: OpenFileShares, _ process: ProcessEvents
     ) async throws {
         let housekeeping = await NodeHousekeeping(member, store: store, snapshots: snapshots, logger: logger) { [access] in access.everySecond() }
         let services = Services(
             secrets: housekeeping.secrets, requestsPerSecondMax: settings.requestsPerSecondMax, takesShortSchedules: settings.takesShortSchedules,
-            clock: { WallClock.now })
+            recorder: recorder, clock: { WallClock.now })
         access.open(services)
         regions.open(housekeeping.home)
         let tls = TLSContextBox(try TLSContext.api(credential: try credential(record, store)))

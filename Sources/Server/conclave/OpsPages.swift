@@ -1,3 +1,4 @@
+internal import AuditTrail
 internal import Gateway
 internal import LMDB
 internal import NIOCore
@@ -16,14 +17,16 @@ struct OpsPages: Sendable {
     let certificate: ServedCertificate
     /// Of the event loop of the core and the links.
     let work: EventLoopWork
+    let audit: NodeAudit?
 
     /// A leader or a follower of a leader that is heard can serve; without a majority nobody can.
     var health: OpsResponder.Health {
         let facts = member.node.board.facts
         let role = "\(facts.role)"
-        let canServe = facts.leader != nil && (facts.role == .leader || facts.role == .follower)
+        let canServe = facts.leader != nil && (facts.role == .leader || facts.role == .follower) && audit?.trail.refusesCalls != true
+        let trail = audit?.trail.isFailing == true ? #","audit":"failing""# : ""
         return OpsResponder.Health(
-            canServe: canServe, line: #"{"status":"\#(canServe ? "ok" : "unavailable")","role":"\#(role)","leader":\#(facts.leader.map(\.description) ?? "null")}"#)
+            canServe: canServe, line: #"{"status":"\#(canServe ? "ok" : "unavailable")","role":"\#(role)","leader":\#(facts.leader.map(\.description) ?? "null")\#(trail)}"#)
     }
 
     var metrics: MetricsPage {
@@ -36,8 +39,24 @@ struct OpsPages: Sendable {
         addSnapshots(to: &page)
         addRegions(to: &page)
         addRotations(to: &page)
+        addCloudWatch(to: &page)
+        audit?.addMetrics(to: &page)
         if let view = member.lastView { add(view, to: &page) }
         return page
+    }
+
+    /// AWS's two metrics of Secrets Manager, with their dimensions (lambda-cloudtrail-ssm-api.md section 8).
+    private func addCloudWatch(to page: inout MetricsPage) {
+        func dimensions(_ type: String, _ resource: String) -> [(String, String)] {
+            [("class", "None"), ("resource", resource), ("service", "Secrets Manager"), ("type", type)]
+        }
+        page.add(
+            "aws_usage_call_count_total", .counter, "CallCount of AWS/Usage: calls of an operation at this node.",
+            counters.secretsManagerCalls.map { (labels: dimensions("API", $0.operation), value: $0.count) })
+        guard let count = try? store.secretCount() else { return }
+        page.add(
+            "aws_secretsmanager_resource_count_maximum", .gauge, "ResourceCount of AWS/SecretsManager: the secrets of the cluster.",
+            [(labels: dimensions("Resource", "SecretCount"), value: count)])
     }
 
     private func addConsensus(to page: inout MetricsPage) {

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import AuditTrail
 internal import Gateway
 internal import OpenSSL
 
@@ -17,20 +18,39 @@ struct AccessCommands: AsyncParsableCommand {
                 """)
         @OptionGroup var node: RunningNode
         @Option(help: "Who would call: the ARN of a user, a role, a session in a role, or an account's root.")
-        var principal: String
+        var principal: String?
         @Option(help: "What would be done, as policies name it: secretsmanager:GetSecretValue.")
-        var action: String
+        var action: String?
         @Option(help: "What it would be done to: the name or ARN of a secret, another ARN, or '*'.")
-        var resource: String
+        var resource: String?
+
+        @Flag(help: "Explain the five newest refusals of the audit trail instead; --principal, --action and --resource narrow them down.")
+        var lastDenied = false
+
+        @Option(help: "Explain the refusal of this request, from the audit trail.")
+        var requestId: String?
         @Option(
             name: .customLong("context"),
             help: ArgumentHelp("What the call would have, as conditions name it: aws:SourceIp=10.1.2.3. Repeatable.", valueName: "key=value"))
         var facts: [String] = []
 
         func run() async throws {
+            if lastDenied || requestId != nil { return try await explainRefusals() }
+            guard let principal, let action, let resource else { throw ValidationError("Give --principal, --action and --resource, or --last-denied.") }
             let question = AccessQuestion(principal: principal, action: action, resource: resource, context: try Self.context(facts))
             let answer = try node.ask(.explainAccess(question))
             if node.format == .json { FileHandles.print(answer) } else { FileHandles.print(try AccessReport(answer).text) }
+        }
+
+        private func explainRefusals() async throws {
+            var filter = try AuditFilter.parse(["--outcome", AuditOutcome.denied.rawValue])
+            (filter.principal, filter.action, filter.secret, filter.requestId) = (principal, action, resource, requestId)
+            let (query, context) = (try filter.query(), try Self.context(facts))
+            let (events, failures) = try await AuditClient(node, command: "explain").newest(requestId == nil ? 5 : 1, of: query)
+            let refusals = events.reversed().map { PastRefusal($0, asking: node, context: context) }
+            let text = refusals.isEmpty ? "No such refusal is on record.\n" : refusals.map(\.text).joined(separator: "\n")
+            FileHandles.print(node.format == .json ? JSONText.line(["refusals": refusals]) : text)
+            try AuditClient.end(with: failures)
         }
 
         private static func context(_ facts: [String]) throws(SettingsError) -> [String: [String]] {
@@ -50,6 +70,7 @@ struct AccessCommands: AsyncParsableCommand {
 struct AccessReport {
     private let answer: AccessAnswer
 
+    init(_ answer: AccessAnswer) { self.answer = answer }
     init(_ json: SecretBytes) throws { answer = try JSONText.value(AccessAnswer.self, from: json) }
 
     var text: String {

@@ -1,7 +1,9 @@
+internal import AuditTrail
 internal import ClusterIdentity
 internal import FoundationEssentials
 internal import Gateway
 internal import Keyring
+internal import NIOCore
 internal import Node
 internal import OpenSSL
 internal import Regions
@@ -24,9 +26,25 @@ struct AdminDesk: Sendable {
     let access: AccessDesk
     let snapshots: SharedSnapshots
     let regions: RegionDoor
+    let audit: AuditDesk
     private static let tokenSecondsMax: Int64 = 30 * 86_400
 
-    func answer(_ request: AdminRequest) async -> Answer {
+    /// Answers when the request is on record. A trail that cannot be written holds no operator up, who may have come to mend that.
+    func answer(_ request: AdminRequest, on channel: any Channel) async -> Answer {
+        guard let trail = audit.trail, var fields = request.auditFields else { return await answer(request) }
+        fields.add(.callerType, "Operator")
+        await LocalCaller.of(channel)?.add(to: &fields)
+        let open = OpenRecord(AuditRecord(fields, at: WallClock.now.millisecondsSince1970))
+        let answer = await OpenRecord.$current.withValue(open) { await self.answer(request) }
+        open.add {
+            if !$0.has(.outcome) { $0 = $0.with(answer.error == nil ? .ok : .failed) }
+            $0.add(.errorMessage, answer.error)
+        }
+        _ = try? await trail.append(open.record, on: channel.eventLoop).get()
+        return answer
+    }
+
+    private func answer(_ request: AdminRequest) async -> Answer {
         do {
             switch request {
             case .status: return Answer(body: SecretBytes(copying: JSONText.bytes(try await status()).span.bytes))
@@ -40,8 +58,12 @@ struct AdminDesk: Sendable {
             case .providerKeys(let provider, let keySet): return try await access.providerKeys(of: provider, setting: keySet, by: member)
             case .backups(let request): return try await answer(request)
             case .region(let request): return try await request.answer(by: regions.desk)
-            case .propose(let mutation):
-                let outcome = try await propose(try Mutation(decoding: [UInt8](mutation).span.bytes))
+            case .audit(let request): return try await audit.answer(request)
+            case .propose(let encoded):
+                var mutation = try Mutation(decoding: [UInt8](encoded).span.bytes)
+                mutation.origin = nil
+                let outcome = try await propose(mutation)
+                OpenRecord.current?.add { if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) } }
                 return Answer(body: SecretBytes(copying: outcome.encode().span.bytes))
             case .snapshot(let isLocal):
                 do {
@@ -52,6 +74,7 @@ struct AdminDesk: Sendable {
                 return Answer(stream: { [member] stream in try member.sendSnapshot(isCancelled: { stream.isEnded }, to: { stream.send($0) }) })
             }
         } catch let failure as ProposalFailure {
+            OpenRecord.current?.add { $0 = $0.with(.unknown) }
             return Answer(error: "\(failure)")
         } catch let error as OperatorError {
             return Answer(error: "\(error)")

@@ -20,6 +20,7 @@ enum AdminRequest: Codable, Sendable {
     case providerKeys(of: String, keySet: String?)
     case backups(BackupRequest)
     case region(RegionRequest)
+    case audit(AuditRequest)
     /// Puts an encoded mutation into the log, for a command that has the cluster's keys and so makes it as a node does. The body is the encoded outcome.
     case propose(mutation: Data)
 

@@ -49,13 +49,13 @@ private final class AdminConnection: ChannelInboundHandler {
         guard let end = line.readableBytesView.firstIndex(of: UInt8(ascii: "\n")) else { return }
         isAsked = true
         let text = Data(line.readableBytesView[..<end])
-        let desk = desk
+        let (desk, channel) = (desk, context.channel)
         let promise = context.eventLoop.makePromise(of: AdminDesk.Answer.self)
         promise.completeWithTask {
             guard let request = try? JSONDecoder().decode(AdminRequest.self, from: text) else {
                 return AdminDesk.Answer(error: "the running node does not know this request; run the same version of conclave")
             }
-            return await desk.answer(request)
+            return await desk.answer(request, on: channel)
         }
         promise.futureResult.assumeIsolated().whenSuccess { [self] answer in write(answer, context) }
     }

@@ -71,6 +71,30 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "Directory that all nodes share, for the snapshots of 'conclave operator snapshot schedule'. (default: none)")
     var snapshotDirectory: String?
 
+    @Option(help: "true puts every call on record, in DATA-DIR/audit. (default: false)")
+    var audit: String?
+
+    @Option(help: "While the audit trail cannot be written: refuse calls, or continue and count them. (default: refuse)")
+    var auditOnFailure: String?
+
+    @Option(help: "Older files of the audit trail are deleted. (default: 400)")
+    var auditKeepDays: String?
+
+    @Option(help: "The oldest files of the audit trail are deleted while it is larger. (default: 1073741824)")
+    var auditKeepBytes: String?
+
+    @Option(help: "Address and port of a syslog server that gets the audit trail over TLS. (default: none)")
+    var auditSyslog: String?
+
+    @Option(help: "https URL to which the audit trail is posted. (default: none)")
+    var auditSink: String?
+
+    @Option(help: "File with the Authorization header for that URL, like 'Bearer TOKEN'.")
+    var auditSinkAuthorizationFile: String?
+
+    @Option(help: "PEM file with the authorities of syslog server and sink. (default: the system's)")
+    var auditCaFile: String?
+
     /// These, the variables and the file, in their order.
     func source() throws(SettingsError) -> SettingsSource {
         let flags = [
@@ -80,6 +104,9 @@ struct ServeFlags: ParsableArguments {
             "tls-certificate-file": tlsCertificateFile, "tls-key-file": tlsKeyFile, "event-loops": eventLoops, "connections-max": connectionsMax,
             "requests-per-second-max": requestsPerSecondMax, "log-level": logLevel, "reserve-free-bytes": reserveFreeBytes,
             "shutdown-grace-seconds": shutdownGraceSeconds, "snapshot-directory": snapshotDirectory, "short-schedules": shortSchedules,
+            "audit": audit, "audit-on-failure": auditOnFailure, "audit-keep-days": auditKeepDays, "audit-keep-bytes": auditKeepBytes,
+            "audit-syslog": auditSyslog, "audit-sink": auditSink, "audit-sink-authorization-file": auditSinkAuthorizationFile,
+            "audit-ca-file": auditCaFile,
         ]
         let file = config ?? Variables.text(Variables.name(of: "config"))
         return SettingsSource(

@@ -55,12 +55,14 @@ struct ServeSettings: Sendable {
     static let reserveFreeByteCountDefault = 256 << 20
     /// `shutdown-grace-seconds`: how long requests in flight may take after SIGTERM, 0 to 3,600. Default 30.
     var shutdownGraceSeconds = 30
+    /// `audit` and `audit-...`. Default: no trail.
+    var audit: AuditSettings?
 
     static let names = [
         "data-dir", "listen", "peer-listen", "peer-advertise", "api-advertise", "ops-listen", "join", "join-token-file", "join-identity-file",
         "join-authority-file", "tls-names", "seal-key-file", "tls-certificate-file", "tls-key-file", "event-loops", "connections-max",
         "requests-per-second-max", "log-level", "reserve-free-bytes", "shutdown-grace-seconds", "snapshot-directory", "short-schedules",
-    ]
+    ] + AuditSettings.names
     /// Those that take several values: separated by commas, in the file also as a list.
     static let lists = ["join", "tls-names"]
 
@@ -99,6 +101,7 @@ struct ServeSettings: Sendable {
         if let number = try source.read("reserve-free-bytes", Reader.number(in: 0...(1 << 50))) { reserveFreeByteCount = number }
         if let number = try source.read("shutdown-grace-seconds", Reader.number(in: 0...3_600)) { shutdownGraceSeconds = number }
         if let level = try source.read("log-level", Reader.logLevel) { logLevel = level }
+        audit = try AuditSettings(source)
     }
 
     /// What clients dial, once it is known at which port the API listens.

@@ -1,0 +1,150 @@
+internal import AuditTrail
+internal import Gateway
+internal import Keyring
+internal import Logging
+internal import NIOCore
+internal import NIOPosix
+internal import Node
+internal import OpenSSL
+internal import Raft
+internal import SecretStore
+internal import Synchronization
+
+/// What a node does for its trail beside the calls. Each job is a task of its own, as each may wait for long: for the disk, the cluster, or a sink.
+final class NodeAudit: Sendable {
+    let trail: Trail
+    let recorder: CallRecorder
+
+    private let member: ClusterMember
+    private let store: SecretStore
+    private let logger: Logger
+    private let forwarders: [Forwarder]
+    private let anchoredCount = Atomic<UInt64>(0)
+    private let packedByteCount = Atomic(0)
+    private let tasks = Mutex<[Task<Void, Never>]>([])
+    /// Has the head anchored now.
+    private let bell = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    init(_ trail: Trail, _ settings: AuditSettings, _ desk: AuditDesk, in directory: DataDirectory, logger: Logger) async {
+        (self.trail, member, store, self.logger) = (trail, desk.member, desk.store, logger)
+        recorder = CallRecorder(trail, cluster: desk)
+        forwarders = settings.sinks.map { Forwarder(to: $0, from: trail, in: directory) }
+        start { await self.watch() }
+        let details: KeyValuePairs<String, String?> = [
+            "version": Conclave.version, "onFailure": settings.failureMode.rawValue, "keepDays": "\(settings.retention.days)",
+            "keepBytes": "\(settings.retention.byteCount)", "forwardsTo": settings.sinks.map(\.name).joined(separator: " "),
+        ]
+        _ = try? await trail.note(AuditFields(.act, "StartLogging", details).with(.ok)).get()
+        start { await self.anchor() }
+        start { await self.tidy(to: settings.retention) }
+        for forwarder in forwarders { start { await forwarder.run(node: self.member.node.id.raw, region: self.store.scope.region, logger: logger) } }
+    }
+
+    private func start(_ job: @escaping @Sendable () async -> Void) { tasks.withLock { $0.append(Task { await job() }) } }
+
+    /// After the last call, and before the node is closed. The last head is anchored if the cluster does that within half a second.
+    func close() async {
+        if let strangers = recorder.takeStrangers() { trail.note(strangers) }
+        _ = try? await trail.note(AuditFields(.act, "StopLogging").with(.ok)).get()
+        bell.continuation.yield()
+        for _ in 0..<50 where anchoredCount.load(ordering: .relaxed) < trail.head.count { try? await Task.sleep(for: .milliseconds(10)) }
+        for task in tasks.withLock({ $0 }) { task.cancel() }
+        trail.close()
+    }
+
+    /// Waits for nothing but the clock.
+    private func watch() async {
+        var (term, refusingSeconds): (Term?, Int) = (nil, 0)
+        repeat {
+            trail.watch()
+            if let strangers = recorder.takeStrangers() { trail.note(strangers) }
+            let facts = member.node.board.facts
+            if let leader = facts.leader, facts.term != term {
+                term = facts.term
+                trail.note(AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(facts.term.raw)"]).with(.ok))
+                    .whenComplete { _ in self.bell.continuation.yield() }
+            } else {
+                bell.continuation.yield()
+            }
+            // Not each second: the other nodes may be no better off.
+            refusingSeconds = trail.refusesCalls ? refusingSeconds + 1 : 0
+            if refusingSeconds % 10 == 1, facts.role == .leader, facts.membership.membership.voters.count > 1 {
+                logger.warning("this node hands the leadership over, because it cannot write its audit trail")
+                Task { await member.handOver() }
+            }
+        } while (try? await Task.sleep(for: .seconds(1))) != nil
+    }
+
+    private func anchor() async {
+        var anchoring = Anchoring(trail, member, store)
+        for await _ in bell.stream where member.node.board.featureLevel >= .fifth {
+            do {
+                let (loss, hasMore) = try await anchoring.step()
+                anchoredCount.store(anchoring.anchored.count, ordering: .relaxed)
+                if hasMore { bell.continuation.yield() }
+                guard let loss else { continue }
+                logger.error("records of the audit trail were changed or removed while this node was stopped", metadata: ["records": "\(loss)"])
+                trail.note(AuditFields(.act, "AuditRecordsLost", ["from": "\(loss.lowerBound)", "through": "\(loss.upperBound)"]).with(.failed))
+            } catch {
+                // Others tell of a cluster that takes no writes, and a metric shows what waits.
+                logger.debug("the audit trail is not anchored", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
+    private func tidy(to retention: Retention) async {
+        var (wasFailing, last): (Bool, (count: UInt64, needed: UInt64, hour: Int64)?) = (false, nil)
+        repeat {
+            // The anchored record stays, so that the next start finds it.
+            let anchored = member.node.board.featureLevel >= .fifth ? anchoredCount.load(ordering: .relaxed) : .max
+            let now = (count: trail.head.count, needed: forwarders.map(\.next).reduce(anchored, min), hour: WallClock.seconds / 3_600)
+            if let last, last == now { continue }
+            do {
+                try await blocking { [self] in
+                    // Deleting goes on where there is no room for packing.
+                    let packing = Result { try trail.pack() }
+                    let left = try trail.prune(to: retention, keepingFrom: now.needed, on: MultiThreadedEventLoopGroup.singleton.any())
+                    packedByteCount.store(left, ordering: .relaxed)
+                    try packing.get()
+                }
+                (wasFailing, last) = (false, now)
+            } catch {
+                if !wasFailing { logger.warning("the audit trail lives on its reserved space", metadata: ["error": "\(error)"]) }
+                wasFailing = true
+            }
+        } while (try? await Task.sleep(for: .seconds(1))) != nil
+    }
+
+    func addMetrics(to page: inout MetricsPage) {
+        let count = trail.head.count
+        page.add("conclave_audit_records_total", .counter, "Records that this node has ever written to its audit trail.", count)
+        page.add("conclave_audit_failing", .gauge, "1 while the audit trail cannot be written.", trail.isFailing ? 1 : 0)
+        page.add("conclave_audit_missed_records_total", .counter, "Records that could not be written.", trail.missedCount)
+        page.add("conclave_audit_bytes", .gauge, "Size of the trail's compressed files.", packedByteCount.load(ordering: .relaxed))
+        let anchored = (try? store.auditAnchor(of: member.node.id).head.count) ?? 0
+        page.add("conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.", count - min(count, anchored))
+        page.add(
+            "conclave_audit_unforwarded_records", .gauge, "Records that the syslog server or the sink has not confirmed.",
+            forwarders.map { (labels: [("to", $0.sink.name)], value: count + 1 - min(count + 1, $0.next)) })
+    }
+}
+
+extension Trail {
+    /// Under a key for this node's chain alone, which is derived as that of session tokens is.
+    convenience init(of node: NodeID, in directory: DataDirectory, _ settings: AuditSettings, keyring: Keyring, logger: Logger) throws {
+        let purpose = SecretBytes(copying: "AuditTrail".utf8.span.bytes)
+        let derived = keyring.fingerprint(purpose, account: "", name: "\(node)", versionID: "conclave/audit-trail/1", kind: .binary).bytes
+        try self.init(path: directory.auditDirectory, key: HMACKey(derived.span.bytes), failureMode: settings.failureMode, logger: logger) {
+            WallClock.now.millisecondsSince1970
+        }
+    }
+
+    @discardableResult
+    fileprivate func note(_ fields: AuditFields) -> EventLoopFuture<Bool> {
+        append(AuditRecord(fields, at: WallClock.now.millisecondsSince1970), on: MultiThreadedEventLoopGroup.singleton.any())
+    }
+}
+
+extension DataDirectory {
+    var auditDirectory: String { path + "/audit" }
+}
