@@ -13,7 +13,7 @@ from typing import List, Tuple
 
 from support.node import REPOSITORY
 
-from . import access, beside, failover, growth, idle, joining, regions, releases, single, sizes, versions
+from . import access, audit, beside, failover, growth, idle, joining, regions, releases, single, sizes, versions
 from .clusters import Conclave, Etcd
 from .table import Table
 
@@ -27,6 +27,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--cluster", action="store_true")
     parser.add_argument("--previous", action="store_true")
     parser.add_argument("--regions", action="store_true")
+    parser.add_argument("--audit", action="store_true")
     parser.add_argument("--only", metavar="ROW,ROW", type=lambda text: text.split(","))
     parser.add_argument("--rounds", type=int)
     parser.add_argument("--seconds", type=int)
@@ -114,6 +115,10 @@ def main() -> None:
         place = Path(folder)
         if options.previous:
             releases.measure_releases(table, place, options.event_loops, options.rounds or 10, options.seconds or 3)
+        elif options.audit:
+            for nodes in (1, 3):
+                audit.measure_costs(table, place, nodes, options.event_loops, options.rounds or 6, options.seconds or 4)
+            audit.measure_search(table, place, options.event_loops, 200_000 if options.quick else 10_000_000)
         elif options.regions:
             changes = 1_000 if options.quick else 10_000
             regions.measure_regions(table, place, rounds=options.rounds or 10, seconds=options.seconds or 15, changes=changes)
@@ -122,7 +127,7 @@ def main() -> None:
         elif not options.cluster and not options.only:
             measure_single(table, place, options)
             notes.append(f"one node: {options.event_loops} event loop(s), as many nginx workers")
-        if not options.single and not options.previous and not options.regions and options.only != ["access"]:
+        if not options.single and not options.previous and not options.regions and not options.audit and options.only != ["access"]:
             measure_cluster(table, place, options)
             notes.append("three nodes: default settings; etcd is asked over plain HTTP")
     stolen, ticks = (after - before for after, before in zip(processor_ticks(), ticks_before))

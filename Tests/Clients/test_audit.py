@@ -1,0 +1,211 @@
+"""What goes on record, and how it is found again."""
+from __future__ import annotations
+
+import functools
+import json
+import re
+import subprocess
+import time
+from urllib.parse import urlencode
+
+import pytest
+from botocore.exceptions import ClientError
+from botocore.serialize import create_serializer
+
+from support.audit import AUDITED, awaited, metrics, records, run, told
+from support.functions import Turn, register, user_clients
+from support.identities import as_somebody, document
+from support.node import ACCOUNT, Node, new_name, new_token, new_value, with_options
+from support.operator import conclave, refusal
+from support.waiting import wait_for
+from test_web_identity import Platform
+
+# They need no permission, or say themselves whom they take.
+FREE = {"GetCallerIdentity", "GetSessionToken"}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    node = Node(tmp_path_factory.mktemp("audited"), options=AUDITED, log_level="info")
+    try:
+        node.init()
+        yield node.start()
+    finally:
+        node.end()
+
+
+def example(shape, name=""):
+    """Something that fits a shape of AWS's model."""
+    if shape.type_name == "structure":
+        return {member: example(shape.members[member], member) for member in shape.required_members}
+    if shape.type_name == "list":
+        return [example(shape.member, name)]
+    if shape.type_name != "string":
+        return {"map": {}, "boolean": False, "blob": b"x"}.get(shape.type_name, 1)
+    return shape.enum[0] if shape.enum else f"arn:aws:iam::{ACCOUNT}:role/thing" if "Arn" in name else "thing".ljust(shape.metadata.get("min", 0), "s")
+
+
+def requests(node, service, operation, marker):
+    """Arguments of `Node.call` for a well-formed request and a malformed one. `marker` stands where it must not be copied from."""
+    model = None if service == "conclave" else node.client(service=service).meta.service_model
+    if model is None or operation not in model.operation_names:
+        options = {"signed": [("X-Amz-Target", f"{service if model else 'Conclave'}.{operation}")]}
+        body = {"SecretId": "thing", "ReceiptId": new_token()}
+    else:
+        known = model.operation_model(operation)
+        made = create_serializer(model.protocol, False).serialize_to_request(example(known.input_shape) if known.input_shape else {}, known)
+        if model.protocol == "query":
+            forms = [{**made["body"], "Value": marker}, {"Action": operation, "Version": model.api_version, "MaxItems": marker}]
+            return [(urlencode(form).encode(), {"content_type": "application/x-www-form-urlencoded"}) for form in forms]
+        options = {"method": made["method"], "path": made["url_path"], "signed": [item for item in made["headers"].items() if item[0] == "X-Amz-Target"]}
+        body = json.loads(made["body"] or "{}")
+    return [({**body, "SecretString": marker, "Value": marker}, options), (f'{{"SecretId": {marker}}}'.encode(), options)]
+
+
+def test_every_operation_of_every_kind_of_caller_has_one_record(node):
+    iam, everything = node.client(service="iam"), document("*", Resource="*")
+    keys = [iam.create_access_key(UserName=iam.create_user(UserName=user)["User"]["UserName"])["AccessKey"] for user in ("ann", "nobody")]
+    iam.put_user_policy(UserName="ann", PolicyName="all", PolicyDocument=everything)
+    role = iam.create_role(RoleName="all", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
+    iam.put_role_policy(RoleName="all", PolicyName="all", PolicyDocument=everything)
+    sts = as_somebody(node, keys[0], "sts")
+    keys += [sts.assume_role(RoleArn=role, RoleSessionName="job")["Credentials"], sts.get_federation_token(Name="guest")["Credentials"]]
+    keys.append({"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
+    callers = [("IAMUser", "user/ann"), ("IAMUser", "user/nobody"), ("AssumedRole", "all/job"), ("FederatedUser", "guest"), ("Root", "root")]
+    # The node says which operations it has, so a new one is tried, too.
+    operations = set(re.findall(r'service="(\w+)",operation="(\w+)"', "".join(metrics(node)))) - {("other", "other"), ("sts", "AssumeRoleWithWebIdentity")}
+    assert len(operations) > 130
+    marker, calls = "Marker" + new_name(""), {}
+    for service, operation in sorted(operations):
+        for body, options in requests(node, service, operation, marker):
+            for key, caller in zip(keys, callers):
+                by = with_options(node.signer, service=service, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
+                token = [("X-Amz-Security-Token", key["SessionToken"])] if "SessionToken" in key else []
+                answer = node.call(None, body, by=by, **{**options, "signed": options.get("signed", []) + token})
+                calls[answer.headers["x-amzn-requestid"]] = (service, operation, key, caller, answer)
+
+    found = [record for record in records(node) if record["requestID"] in calls]
+    assert sorted(record["requestID"] for record in found) == sorted(calls)
+    for record in found:
+        service, operation, key, (kind, name), answer = calls[record["requestID"]]
+        who, outcome = record["userIdentity"], record["conclave"]["outcome"]
+        assert (record["eventSource"].split(".")[0], record["eventName"], record["sourceIPAddress"]) == (service, operation, "127.0.0.1")
+        assert (who["type"], who["accessKeyId"], who["accountId"], who["arn"].endswith(name)) == (kind, key["AccessKeyId"], ACCOUNT, True)
+        said = f"{answer.headers}{answer.body!r}"
+        assert outcome == ("ok" if answer.status < 300 else "denied" if "AccessDenied" in said else "failed"), operation
+        assert outcome != "ok" or name != "user/nobody" or operation in FREE
+        assert ("errorCode" in record) == (outcome != "ok") and (service == "lambda" or record.get("errorCode", "") in said), operation
+        assert record["readOnly"] == operation.startswith(("Get", "List", "Describe", "BatchGet", "Validate", "Simulate", "Lookup")), operation
+    assert_not_stored(node, marker, *(key["SecretAccessKey"] for key in keys), keys[2]["SessionToken"])
+
+
+def assert_not_stored(node, *texts):
+    stored = b"".join(file.read_bytes() for file in (node.data / "audit").glob("*.records"))
+    assert stored and not any(text.encode() in stored for text in texts)
+
+
+def test_each_read_names_its_version_however_it_is_answered(node, sm, secret, name, value):
+    wait_for(lambda: sm.get_secret_value(SecretId=name) and "LastAccessedDate" in sm.describe_secret(SecretId=name), 60, "the day of the read")
+    reader = user_clients(node, "secretsmanager:*", "ssm:*")
+    for _ in range(3):
+        reader().get_secret_value(SecretId=name)
+    reader().batch_get_secret_value(SecretIdList=[name, "absent"])
+    reader("ssm").get_parameter(Name=f"/aws/reference/secretsmanager/{name}", WithDecryption=True)
+    arn = reader("sts").get_caller_identity()["Arn"]
+    reads = records(node, "--secret", secret["ARN"], "--principal", arn, "--since", "1h")
+    assert [record["additionalEventData"]["versionsRead"] for record in reads] == [[secret["VersionId"]]] * 5
+    assert [record["requestParameters"] for record in reads[:3]] == [{"secretId": name}] * 3
+    assert_not_stored(node, value)
+
+    sm.put_secret_value(SecretId=name, SecretString=new_value())
+    sm.get_secret_value(SecretId=name)
+    [use] = told(node, "secret", "usage", name)[0]["secrets"]
+    assert use["behind"] == [arn] and [reading["reads"] for reading in use["readings"] if reading["reader"] == arn] == [5]
+    idle = sm.create_secret(Name=new_name())["Name"]
+    assert {idle, name} & {use["name"] for use in told(node, "secret", "usage", "--unused")[0]["secrets"]} == {idle}
+    calls = sum(count for metric, count in metrics(node).items() if metric.startswith("aws_usage_call_count"))
+    assert 0 < sum(row["calls"] for row in told(node, "audit", "cost")[0]["months"]) <= calls
+
+
+def test_strangers_are_summed_up(node):
+    began = time.monotonic()
+    for _ in range(20):
+        with node.connect() as connection:
+            connection.exchange(node.sign("ListSecrets", {}, by=with_options(node.signer, secret_access_key="wrong")).render())
+
+    def counts():
+        details = [record["additionalEventData"] for record in awaited(node, "UnidentifiedRequests")]
+        return [int(detail["InvalidSignatureException"]) for detail in details if "InvalidSignatureException" in detail]
+
+    wait_for(lambda: sum(counts()) == 20, 60, "the sum")
+    assert len(counts()) <= time.monotonic() - began + 1
+
+
+def test_a_web_identity_is_named_and_its_token_is_not(node, tmp_path):
+    platform = Platform(node, tmp_path)
+    platform.register()
+    token = platform.provider.token()
+    session = node.client(service="sts").assume_role_with_web_identity(RoleArn=platform.role, RoleSessionName="pod", WebIdentityToken=token)
+    [record] = records(node, "--action", "sts:AssumeRoleWithWebIdentity")
+    assert record["userIdentity"]["userName"] == "system:serviceaccount:default:app"
+    assert record["responseElements"]["credentials"] == {"accessKeyId": session["Credentials"]["AccessKeyId"]}
+    assert_not_stored(node, token)
+    assert [record["userIdentity"]["type"] for record in records(node, "--action", "SetProviderKeys")] == ["Operator"]
+
+
+def test_a_rotation_is_on_record_and_nothing_of_its_function(node, sm, secret, name):
+    marker = new_name("")
+    function = register(node, variables={"Name": marker})
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
+    Turn(node, function).end(error=marker)
+    for _ in range(4):
+        Turn(node, function).work(marker).end()
+    node.client(service="lambda").invoke(FunctionName=function, InvocationType="Event", Payload=json.dumps({"Name": marker}))
+    awaited(node, "RotationSucceeded", "--secret", name)
+    acts = [record["eventName"] for record in records(node, "--secret", name) if record["eventType"] == "AwsServiceEvent"]
+    assert acts == ["RotationStarted", "RotationFailed", "RotationSucceeded"]
+    assert_not_stored(node, marker)
+
+
+def test_lookup_events_shows_each_account_its_own(node, sm, secret, name):
+    [made] = told(node, "account", "create")
+    other = functools.partial(as_somebody, node, {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]})
+    sm.describe_secret(SecretId=name)
+    with pytest.raises(ClientError):
+        other().get_secret_value(SecretId=secret["ARN"])
+    asked = {"LookupAttributes": [{"AttributeKey": "ResourceName", "AttributeValue": secret["ARN"]}]}
+    trail = node.client(service="cloudtrail")
+    events = trail.get_paginator("lookup_events").paginate(**asked, PaginationConfig={"PageSize": 2}).build_full_result()["Events"]
+    assert [(event["EventName"], event.get("Username")) for event in events] == [("GetSecretValue", None), ("DescribeSecret", "root"), ("CreateSecret", "root")]
+    assert json.loads(events[0]["CloudTrailEvent"])["userIdentity"]["type"] == "AWSAccount"
+    assert [event["EventName"] for event in other("cloudtrail").lookup_events(**asked)["Events"]] == ["GetSecretValue"]
+    assert trail.lookup_events(LookupAttributes=[{"AttributeKey": "EventId", "AttributeValue": events[1]["EventId"]}])["Events"] == [events[1]]
+    for wrong, code in (({"NextToken": "x"}, "InvalidNextToken"), ({"StartTime": 9, "EndTime": 1}, "InvalidTimeRange")):
+        with pytest.raises(ClientError, match=code):
+            trail.lookup_events(**wrong)
+
+
+def test_the_last_refusal_is_explained(node, name):
+    with pytest.raises(ClientError) as refused:
+        user_clients(node, "secretsmanager:CreateSecret")().create_secret(Name=name, Tags=[{"Key": "a", "Value": "b"}])
+    last = told(node, "access", "explain", "--last-denied")[0]["refusals"][0]
+    assert last["request_id"] == refused.value.response["ResponseMetadata"]["RequestId"]
+    assert (last["answer"]["action"], last["answer"]["decision"]) == ("secretsmanager:TagResource", "implicit_deny")
+
+
+def test_tail_follows(node, sm, secret, name, tmp_path):
+    shown = tmp_path / "shown"
+    with shown.open("w") as file, subprocess.Popen([node.binary, "audit", "tail", "--secret", name, "--data-dir", node.data], stdout=file) as tail:
+        try:
+            wait_for(lambda: "CreateSecret" in shown.read_text(), 60, "the old record")
+            sm.describe_secret(SecretId=name)
+            wait_for(lambda: "DescribeSecret" in shown.read_text(), 60, "the new record")
+        finally:
+            tail.kill()
+    assert len(shown.read_text().splitlines()) == 2
+
+
+def test_bad_input_gets_a_sentence(node):
+    for option in ("--since", "--outcome", "--limit", "--request-id"):
+        assert "'soon'" in refusal(run(node, "audit", "search", option, "soon"))
+    assert "audit trail is off" in refusal(conclave("check", "--data-dir", node.data, "--audit-keep-days", 7))
