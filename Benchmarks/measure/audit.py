@@ -44,7 +44,8 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
         for number in range(rounds):
             for cluster, figures in list(zip(clusters, (on, off)))[::1 if number % 2 else -1]:
                 leader, pids = cluster.leader(), [node.pid for node in cluster.nodes]
-                figures.append(figure(wrk(leader.endpoint, requests(leader), place, again=requests is reads, seconds=seconds, threads=loops, pids=pids)))
+                load = wrk(leader.endpoint, requests(leader), place, again=requests is reads, seconds=seconds, threads=loops, pids=pids)
+                figures.append(figure(load))
         return [statistics.median(figures) for figures in (on, off, [ours / theirs for ours, theirs in zip(on, off)])]
 
     with ExitStack() as stack:
@@ -77,7 +78,8 @@ def measure_search(table: Table, place: Path, loops: int, records: int) -> None:
             began = time.monotonic()
             found = len(told(node, "audit", "search", *options))
             taken = time.monotonic() - began
-            table.add(f"search of {count:,.0f} records for {what}, {found} shown, s", f"{taken:.2f}", "", "", f"< {SEARCH_SECONDS}", taken < SEARCH_SECONDS)
+            row = f"search of {count:,.0f} records for {what}, {found} shown, s"
+            table.add(row, f"{taken:.2f}", "", "", f"< {SEARCH_SECONDS}", taken < SEARCH_SECONDS)
         began = time.monotonic()
         told(node, "audit", "verify")
         table.add("check of them all, s", f"{time.monotonic() - began:.1f}")

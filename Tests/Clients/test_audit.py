@@ -17,6 +17,7 @@ from support.functions import Turn, register, user_clients
 from support.identities import as_somebody, document
 from support.node import ACCOUNT, Node, new_name, new_token, new_value, with_options
 from support.operator import conclave, refusal
+from support.regions import Regions
 from support.waiting import wait_for
 from test_web_identity import Platform
 
@@ -42,7 +43,9 @@ def example(shape, name=""):
         return [example(shape.member, name)]
     if shape.type_name != "string":
         return {"map": {}, "boolean": False, "blob": b"x"}.get(shape.type_name, 1)
-    return shape.enum[0] if shape.enum else f"arn:aws:iam::{ACCOUNT}:role/thing" if "Arn" in name else "thing".ljust(shape.metadata.get("min", 0), "s")
+    if shape.enum:
+        return shape.enum[0]
+    return f"arn:aws:iam::{ACCOUNT}:role/thing" if "Arn" in name else "thing".ljust(shape.metadata.get("min", 0), "s")
 
 
 def requests(node, service, operation, marker):
@@ -57,7 +60,8 @@ def requests(node, service, operation, marker):
         if model.protocol == "query":
             forms = [{**made["body"], "Value": marker}, {"Action": operation, "Version": model.api_version, "MaxItems": marker}]
             return [(urlencode(form).encode(), {"content_type": "application/x-www-form-urlencoded"}) for form in forms]
-        options = {"method": made["method"], "path": made["url_path"], "signed": [item for item in made["headers"].items() if item[0] == "X-Amz-Target"]}
+        target = [item for item in made["headers"].items() if item[0] == "X-Amz-Target"]
+        options = {"method": made["method"], "path": made["url_path"], "signed": target}
         body = json.loads(made["body"] or "{}")
     return [({**body, "SecretString": marker, "Value": marker}, options), (f'{{"SecretId": {marker}}}'.encode(), options)]
 
@@ -73,7 +77,8 @@ def test_every_operation_of_every_kind_of_caller_has_one_record(node):
     keys.append({"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
     callers = [("IAMUser", "user/ann"), ("IAMUser", "user/nobody"), ("AssumedRole", "all/job"), ("FederatedUser", "guest"), ("Root", "root")]
     # The node says which operations it has, so a new one is tried, too.
-    operations = set(re.findall(r'service="(\w+)",operation="(\w+)"', "".join(metrics(node)))) - {("other", "other"), ("sts", "AssumeRoleWithWebIdentity")}
+    operations = set(re.findall(r'service="(\w+)",operation="(\w+)"', "".join(metrics(node))))
+    operations -= {("other", "other"), ("sts", "AssumeRoleWithWebIdentity")}
     assert len(operations) > 130
     marker, calls = "Marker" + new_name(""), {}
     for service, operation in sorted(operations):
@@ -167,6 +172,20 @@ def test_a_rotation_is_on_record_and_nothing_of_its_function(node, sm, secret, n
     assert_not_stored(node, marker)
 
 
+def test_both_regions_record_a_replication(tmp_path, name, value):
+    regions = Regions(tmp_path)
+    try:
+        for node in regions.nodes:
+            node.stop()
+            node.options += AUDITED
+            regions.start(node)
+        regions.replicated(name, value)
+        awaited(regions.home, "ReplicationSent", "--secret", name)
+        awaited(regions.away, "ReplicationReceived", "--secret", name)
+    finally:
+        regions.end()
+
+
 def test_lookup_events_shows_each_account_its_own(node, sm, secret, name):
     [made] = told(node, "account", "create")
     other = functools.partial(as_somebody, node, {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]})
@@ -176,7 +195,8 @@ def test_lookup_events_shows_each_account_its_own(node, sm, secret, name):
     asked = {"LookupAttributes": [{"AttributeKey": "ResourceName", "AttributeValue": secret["ARN"]}]}
     trail = node.client(service="cloudtrail")
     events = trail.get_paginator("lookup_events").paginate(**asked, PaginationConfig={"PageSize": 2}).build_full_result()["Events"]
-    assert [(event["EventName"], event.get("Username")) for event in events] == [("GetSecretValue", None), ("DescribeSecret", "root"), ("CreateSecret", "root")]
+    seen = [(event["EventName"], event.get("Username")) for event in events]
+    assert seen == [("GetSecretValue", None), ("DescribeSecret", "root"), ("CreateSecret", "root")]
     assert json.loads(events[0]["CloudTrailEvent"])["userIdentity"]["type"] == "AWSAccount"
     assert [event["EventName"] for event in other("cloudtrail").lookup_events(**asked)["Events"]] == ["GetSecretValue"]
     assert trail.lookup_events(LookupAttributes=[{"AttributeKey": "EventId", "AttributeValue": events[1]["EventId"]}])["Events"] == [events[1]]

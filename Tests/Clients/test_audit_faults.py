@@ -152,7 +152,7 @@ def test_a_leader_that_cannot_write_steps_aside_and_a_lost_node_is_missed(tmp_pa
         leader.kill()
         assert [(it["node"], it["missing_records"]) for it in verdicts(others[0]) if it["state"] != "intact"] == [(number, count)]
         assert run(others[0], "audit", "search").returncode == 2
-        wait_for(lambda: run(others[0], "cluster", "remove", number).returncode == 0, 60, "the removal")
+        wait_for(lambda: run(others[0], "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
         assert "addendum" in awaited(others[0], "CreateAccount")[0]
     finally:
         cluster.end()

@@ -1,0 +1,87 @@
+import Logging
+import NIOCore
+import NIOPosix
+import OpenSSL
+import Raft
+import Synchronization
+import Testing
+
+@testable import AuditTrail
+@testable import SecretStore
+
+@Suite("The audit trail, and what the state keeps of it")
+struct AuditTests {
+    private let key = [UInt8]([7]).withUnsafeBytes { HMACKey($0.bytes) }
+    private let record = AuditRecord(AuditFields().with(.ok), at: 1, request: AuditID(high: 2, low: 3))
+    private let node = NodeID(4)
+
+    private func head(_ count: UInt64) -> ChainHead { ChainHead(count: count, link: AuditID(high: 5, low: 6)) }
+
+    private func expect(_ bytes: [UInt8], _ hex: String) {
+        #expect(bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() == hex.filter { $0 != " " })
+    }
+
+    @Test("the bytes of a frame, an origin and an anchor")
+    func formats() throws {
+        let encoded = "0000001c 0000000000000001 0000000000000002 0000000000000003 28 02 6f6b"
+        var frame: [UInt8] = []
+        _ = Frame.write(record, after: .empty, key, to: &frame)
+        expect(frame, encoded + "cbf913bd23a5d94e31f18538631f1fec 0a")
+
+        let command = AnchorTrail(of: node, from: head(1), to: head(2), loss: 7...8, paid: [AuditDebt.Key(node: node, index: 9)])
+        func numbers(_ digits: String) -> String { digits.map { "000000000000000\($0)" }.joined() }
+        expect(command.encode(), "\(numbers("4156256")) 01 \(numbers("78")) 01 \(numbers("49"))")
+
+        var plain = Mutation(account: .nobody, at: Timestamp(millisecondsSince1970: 1), keyTerm: 1, command: .anchorTrail(command))
+        var mutation = plain
+        mutation.origin = Origin(node: node, recordCount: 5, call: record)
+        expect(mutation.encode().dropLast(plain.encode().count), "06 \(numbers("45")) 01" + encoded)
+        #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
+        (plain.level, mutation.level) = (.fourth, .fourth)
+        #expect(mutation.encode() == plain.encode())
+    }
+
+    @Test("an act is owed until an anchor covers it, and an anchor goes back only with a loss")
+    func debts() throws {
+        let state = try StoreFixture()
+        _ = try state.create("old")
+        _ = try state.apply(.deleteSecret(.of("old"), .afterWindow(days: 7)))
+        var purge = Mutation(
+            account: StoreFixture.account, at: Timestamp(millisecondsSince1970: .max), keyTerm: 1, command: .purgeDeletedSecret(.of("old")))
+        purge.origin = Origin(node: node, recordCount: 0, call: nil)
+        for _ in 0..<2 { _ = try state.apply(purge) }
+        let debts = try state.store.auditDebts(of: node, limit: 9)
+        #expect(debts.flatMap(\.acts).map { $0.fields[.action] } == ["EndSecretVersionDelete"])
+
+        func anchors(_ former: ChainHead, _ count: UInt64, loss: ClosedRange<UInt64>? = nil) throws -> Bool {
+            try state.apply(.anchorTrail(AnchorTrail(of: node, from: former, to: head(count), loss: loss, paid: debts.map(\.key)))) == .done
+        }
+        let done = try [anchors(.empty, 5), anchors(.empty, 6), anchors(head(5), 4), anchors(head(5), 4, loss: 3...5), anchors(head(4), 9)]
+        #expect(done == [true, false, false, true, true])
+        #expect(try state.store.auditAnchor(of: node).losses == [3...5])
+        #expect(try state.store.auditDebts(of: node, limit: 9).isEmpty)
+    }
+
+    @Test("a full file is closed, and deleted when it is old and nobody needs it")
+    func files() throws {
+        let (state, now, loop) = (try StoreFixture(), Atomic<Int64>(0), MultiThreadedEventLoopGroup.singleton.next())
+        let trail = try Trail(path: state.directory + "/audit", key: key, failureMode: .refuse, logger: Logger(label: "test")) {
+            now.load(ordering: .relaxed)
+        }
+        defer { withExtendedLifetime(state) { trail.close() } }
+        var long = record
+        long.fields.add(.detail, String(repeating: "x", count: 400_000))
+        for written in (0..<12).map({ _ in trail.append(long, on: loop) }) { #expect(try written.wait()) }
+        try trail.pack()
+
+        func oldest(day: Int64, needed: UInt64) throws -> UInt64 {
+            now.store(day * 86_400_000, ordering: .relaxed)
+            _ = try trail.prune(to: Retention(), keepingFrom: needed, on: loop)
+            var check = Verification(against: trail.head)
+            while !check.isDone { check = try trail.verify(check) }
+            #expect(check.findings.isEmpty)
+            return check.first
+        }
+        #expect(try [oldest(day: 400, needed: 11), oldest(day: 401, needed: 10), oldest(day: 401, needed: 11)] == [1, 1, 11])
+    }
+}
