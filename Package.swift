@@ -159,7 +159,7 @@ let package = Package(
 
         folder("Tests/Secrets", [
             .testTarget(name: "KeyringTests", dependencies: ["Keyring", "OpenSSL"], swiftSettings: strict),
-            .testTarget(name: "SecretStoreTests", dependencies: ["SecretStore", "ByteCodec", "MemoryLog", "Raft", "Requests", "LMDB", "Keyring", "OpenSSL", "Threads", "Files", logging], swiftSettings: strict),
+            .testTarget(name: "SecretStoreTests", dependencies: ["AuditTrail", nioCore, nioPosix, "SecretStore", "ByteCodec", "MemoryLog", "Raft", "Requests", "LMDB", "Keyring", "OpenSSL", "Threads", "Files", logging], swiftSettings: strict),
         ]),
 
         folder("Tests/Cluster", [
