@@ -42,6 +42,7 @@ enum AssumeRole: Operation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
+        call.record(role: input.role)
         try input.session.check()
         guard !call.principal.isRoot else { throw APIError(.accessDenied, "Roles may not be assumed by root accounts.") }
         guard !input.hasDevice else { throw .unknownDevice }
