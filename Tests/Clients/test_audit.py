@@ -106,6 +106,7 @@ def test_every_operation_of_every_kind_of_caller_has_one_record(node):
 
 def assert_not_stored(node, *texts):
     stored = b"".join(file.read_bytes() for file in (node.data / "audit").glob("*.records"))
+    assert not any((node.data / "audit").glob("*.packed")), "these would have to be unpacked"
     assert stored and not any(text.encode() in stored for text in texts)
 
 
@@ -172,13 +173,15 @@ def test_a_rotation_is_on_record_and_nothing_of_its_function(node, sm, secret, n
     assert_not_stored(node, marker)
 
 
+class AuditedRegions(Regions):
+    def start(self, node):
+        node.options[:0] = AUDITED
+        super().start(node)
+
+
 def test_both_regions_record_a_replication(tmp_path, name, value):
-    regions = Regions(tmp_path)
+    regions = AuditedRegions(tmp_path)
     try:
-        for node in regions.nodes:
-            node.stop()
-            node.options += AUDITED
-            regions.start(node)
         regions.replicated(name, value)
         awaited(regions.home, "ReplicationSent", "--secret", name)
         awaited(regions.away, "ReplicationReceived", "--secret", name)
@@ -211,6 +214,18 @@ def test_the_last_refusal_is_explained(node, name):
     last = told(node, "access", "explain", "--last-denied")[0]["refusals"][0]
     assert last["request_id"] == refused.value.response["ResponseMetadata"]["RequestId"]
     assert (last["answer"]["action"], last["answer"]["decision"]) == ("secretsmanager:TagResource", "implicit_deny")
+
+
+def test_a_refusal_within_a_batch_is_found(node, secret, name):
+    user_clients(node, "secretsmanager:BatchGetSecretValue")().batch_get_secret_value(SecretIdList=[secret["ARN"]])
+    [record] = records(node, "--secret", name, "--outcome", "denied")
+    assert record["additionalEventData"]["denied"] == [secret["ARN"]]
+
+
+def test_a_value_in_the_wrong_place_is_not_kept(node, secret, name, value):
+    node.call("PutResourcePolicy", {"SecretId": name, "ResourcePolicy": value})
+    node.call("ListSecrets", {"Filters": [{"Key": "name", "Values": ["a"], "Value": value}]})
+    assert_not_stored(node, value)
 
 
 def test_tail_follows(node, sm, secret, name, tmp_path):

@@ -189,6 +189,24 @@ def test_on_a_full_disk_the_reserve_is_used_and_then_calls_are_refused(audited):
         assert audited.call("ListSecrets", {}).json["SecretList"] == []
 
 
+def test_a_disk_that_is_full_has_room_for_the_record_of_a_deletion(audited):
+    with ExitStack() as stack:
+        disk = stack.enter_context(small_file_system(audited.data / "audit", 40))
+        stack.callback(audited.end)
+        audited.start().stop()
+        wait_until_anchored(audited.start())
+        wait_for(lambda: (disk / "spare-last").exists() and len(list(disk.glob("*.records"))) == 1, 60, "the compression")
+        audited.stop()
+        for spare in disk.glob("spare-?"):
+            spare.unlink()
+        with suppress(OSError):
+            (disk / "ballast").write_bytes(bytes(40 << 20))
+        audited.start(options=["--audit-keep-bytes", "1"], wait=False)
+        wait_for(lambda: not (disk / f"{1:016}.packed").exists(), 60, "the deletion")
+        audited.wait_until_serving()
+        assert first_bad(audited) == []
+
+
 def test_nothing_is_deleted_before_the_sinks_have_it(audited, tmp_path):
     authority = Authority(tmp_path)
     (tmp_path / "header").write_text("Bearer word\n")
@@ -210,6 +228,13 @@ def test_nothing_is_deleted_before_the_sinks_have_it(audited, tmp_path):
         wait_for(lambda: all(record in receiver.posted and record in receiver.logged for record in kept), 60, "all records")
         event = next(line for line in receiver.posted if line.get("detail-type") == "Secret Label Updated")
         assert event["detail"] == {"name": "changed", "labelUpdated": "AWSCURRENT", "versionId": secret["VersionId"]}
+
+        # What was confirmed is not sent again.
+        audited.stop()
+        position = int((audited.data / "audit" / "forwarded-sink").read_text().split()[0])
+        audited.start()
+        wait_for(lambda: [line.get("eventName") for line in receiver.posted].count("StartLogging") >= 3, 60, "the next records")
+        assert position > 1 and not records(audited, "--action", "AuditRecordsNotForwarded")
 
 
 def test_a_restore_is_on_record(audited, tmp_path):

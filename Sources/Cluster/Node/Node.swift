@@ -137,8 +137,8 @@ package final class Node: ReplicatedLog {
         mutation.basis = max(applier.appliedIndex, 1)
         mutation.level = board.featureLevel
         guard mutation.command.level <= mutation.level else { return completion(.failure(.needsUpgrade)) }
-        mutation.origin = settings.trail.map { trail in
-            Origin(node: id, recordCount: trail.head.count, call: mutation.origin?.call ?? OpenRecord.current?.record)
+        mutation.origin = settings.trail.flatMap { trail in
+            trail.isGivenUp ? nil : Origin(node: id, recordCount: trail.head.count, call: mutation.origin?.call ?? OpenRecord.current?.record)
         }
         let sealed = keyring.sealLogEntry(mutation.encode().span.bytes)
         let deadline = BootClock.now + .milliseconds(settings.requestMilliseconds)

@@ -1,3 +1,4 @@
+internal import Glibc
 package import NIOCore
 internal import Synchronization
 
@@ -28,7 +29,11 @@ extension Trail {
     /// - Parameter needed: Records from this one on stay in any case.
     /// - Returns: The bytes of the compressed files that are left.
     package func prune(to retention: Retention, keepingFrom needed: UInt64, on eventLoop: any EventLoop) throws -> Int {
-        let files = try directory.files(through: head.count).dropLast().map { (file: $0, byteCount: directory.packedByteCount(of: $0)) }
+        var files = try directory.files(through: head.count).dropLast().map { (file: $0, byteCount: directory.packedByteCount(of: $0)) }
+        // Nobody shall have records deleted by padding a file.
+        if files.compactMap(\.byteCount).reduce(0, +) > retention.byteCount {
+            files = try files.map { ($0.file, $0.byteCount == nil ? nil : try directory.summary(of: $0.file)?.fileByteCount ?? 0) }
+        }
         let total = files.reduce(0) { $0 + ($1.byteCount ?? 0) }
         let oldest = clock() - Int64(retention.days) * 86_400_000
         var (doomed, left) = ([TrailFile](), total)
@@ -39,7 +44,11 @@ extension Trail {
             doomed.append(file)
             left -= byteCount
         }
-        guard let first = doomed.first?.first, let last = doomed.last?.last, !isFailing else { return total }
+        guard let first = doomed.first?.first, let last = doomed.last?.last else { return total }
+        if isFailing, directory.releaseLastSpare() {
+            for _ in 0..<200 where isFailing { usleep(10_000) }
+        }
+        guard !isFailing else { return total }
         let act = AuditFields(
             .act, Retention.action, [Retention.detail: "\(last)", "from": "\(first)", "reason": total > retention.byteCount ? "size" : "age"])
         guard try append(AuditRecord(act.with(.ok), at: clock()), on: eventLoop).wait() else { return total }

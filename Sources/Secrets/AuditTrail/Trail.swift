@@ -36,6 +36,7 @@ package final class Trail: Sendable {
 
     /// How long the disk may take, in calls of ``watch()``.
     private static let looksMax = 5
+    private static let owedMax = 10_000
     /// A record must fit into a file, and into a message between nodes.
     private static let recordByteCountMax = 512 << 10
 
@@ -70,6 +71,8 @@ package final class Trail: Sendable {
     package var head: ChainHead { state.withLock { $0.head } }
     package var isFailing: Bool { state.withLock { $0.isFailing } }
     package var refusesCalls: Bool { failureMode == .refuse && isFailing }
+    /// Whether calls have gone on without records for so long that the state cannot keep those of writes any more.
+    package var isGivenUp: Bool { failureMode == .carryOn && state.withLock { $0.missedCount - $0.admittedCount > Self.owedMax } }
     /// Since this process began.
     package var missedCount: Int { state.withLock { $0.missedCount } }
 
@@ -91,6 +94,12 @@ package final class Trail: Sendable {
         // When the loop's turn is over, so that its other requests share the sync.
         if isFirst { eventLoop.execute { self.bell.nudge() } }
         return written
+    }
+
+    /// A keyed hash for a note beside the trail.
+    package func signature(of text: String) -> String {
+        let message = Array("signature of \(text)".utf8)
+        return directory.key.authenticate(message.span.bytes).hex
     }
 
     /// Call it once a second: a disk that hangs gives no error.

@@ -30,11 +30,15 @@ struct Frame {
 
     /// Of the chain that ends with it, as the file says.
     let head: ChainHead
+    /// The link that stands before it.
+    let previous: AuditID
     let record: UnsafeRawBufferPointer
 
     var time: Int64 { record.number(at: 0) }
     var request: AuditID { AuditID(record.part(from: 8)) }
     var fields: FieldReader { FieldReader(rest: record.part(from: AuditRecord.headByteCount)) }
+
+    func isGenuine(_ key: HMACKey) -> Bool { ChainHead(count: head.count - 1, link: previous).adding(record, key) == head }
 
     /// - Returns: The head with that record.
     static func write(_ record: AuditRecord, after head: ChainHead, _ key: HMACKey, to bytes: inout [UInt8]) -> ChainHead {
@@ -70,13 +74,15 @@ struct FileContent {
     /// Lends the frames, as far as they are whole. Their links are not checked.
     func withFrames<Result>(_ body: ([Frame]) -> Result) -> Result {
         bytes.withUnsafeBytes { bytes in
-            var frames: [Frame] = []
+            var (frames, previous) = ([Frame](), (start ?? .empty).link)
             var rest = bytes.part(from: min(Self.headByteCount, bytes.count))
             while rest.count > Frame.extraByteCount, case let number = file.first + UInt64(frames.count), number <= file.last {
                 let count = Int(rest.number(at: 0) as UInt32)
                 let end = count + Frame.extraByteCount
                 guard count >= AuditRecord.headByteCount, end <= rest.count, rest[end - 1] == 0x0A else { break }
-                frames.append(Frame(head: ChainHead(count: number, link: AuditID(rest.part(from: 4 + count))), record: rest.part(4, count)))
+                let link = AuditID(rest.part(from: 4 + count))
+                frames.append(Frame(head: ChainHead(count: number, link: link), previous: previous, record: rest.part(4, count)))
+                previous = link
                 rest = rest.part(from: end)
             }
             return body(frames)

@@ -2,16 +2,18 @@ internal import ByteCodec
 internal import OpenSSL
 
 /// What stands before the compressed records of a file, so that a search opens only files in which it will find something.
-struct FileSummary {
+struct FileSummary: Equatable {
     /// When the file was compressed; its age counts from then.
     let packedAt: Int64
+    /// Of the compressed records.
+    let streamByteCount: Int64
     private(set) var earliest = Int64.max
     private(set) var latest = Int64.min
     /// Hashes of the texts of its indexed fields, four bytes each.
     private var terms: [UInt8] = []
 
-    init(of content: FileContent, at time: Int64) {
-        packedAt = time
+    init(of content: FileContent, streamByteCount: Int64, at time: Int64) {
+        (packedAt, self.streamByteCount) = (time, streamByteCount)
         var found = Set<UInt32>()
         // Most texts are those of the record before.
         var last = [UnsafeRawBufferPointer?](repeating: nil, count: 256)
@@ -27,6 +29,11 @@ struct FileSummary {
         for term in found.sorted() { terms.write(term) }
     }
 
+    /// About how long its file was made, whatever was added to it since.
+    var fileByteCount: Int { Int(streamByteCount) + terms.count }
+
+    func describes(_ content: FileContent) -> Bool { self == FileSummary(of: content, streamByteCount: streamByteCount, at: packedAt) }
+
     func mayHave(_ term: AuditQuery.Term) -> Bool {
         guard term.field.isIndexed else { return true }
         let wanted = Self.hash(term.field, term.text.utf8)
@@ -41,16 +48,16 @@ struct FileSummary {
     /// Behind a keyed hash: who could change a summary could hide records from searches, or have them deleted.
     func encode(for file: TrailFile, _ key: HMACKey) -> [UInt8] {
         var bytes: [UInt8] = []
-        for time in [packedAt, earliest, latest] { bytes.write(time) }
+        for number in [packedAt, earliest, latest, streamByteCount] { bytes.write(number) }
         bytes += terms
         return Self.authenticator(bytes, file, key) + bytes
     }
 
     init?(decoding bytes: [UInt8], for file: TrailFile, _ key: HMACKey) {
         let body = Array(bytes.dropFirst(Digest.byteCount))
-        guard body.count >= 24, bytes.starts(with: Self.authenticator(body, file, key)) else { return nil }
-        func time(_ place: Int) -> Int64 { body.withUnsafeBytes { $0.number(at: 8 * place) } }
-        (packedAt, earliest, latest, terms) = (time(0), time(1), time(2), Array(body.dropFirst(24)))
+        guard body.count >= 32, bytes.starts(with: Self.authenticator(body, file, key)) else { return nil }
+        func number(_ place: Int) -> Int64 { body.withUnsafeBytes { $0.number(at: 8 * place) } }
+        (packedAt, earliest, latest, streamByteCount, terms) = (number(0), number(1), number(2), number(3), Array(body.dropFirst(32)))
     }
 
     private static func authenticator(_ body: [UInt8], _ file: TrailFile, _ key: HMACKey) -> [UInt8] {

@@ -90,8 +90,13 @@ final class TrailDirectory: Sendable {
 
     /// Fills the reserve. Zeros are written, so that the sync of a record has no blocks to allot.
     func reserve() throws {
-        for spare in spares where access(spare, F_OK) != 0 { try makeEmpty(spare) }
+        for spare in [lastSpare] + spares where access(spare, F_OK) != 0 { try makeEmpty(spare) }
     }
+
+    /// Kept back for the record of a deletion, without which a disk that the trail has filled would stay full.
+    private var lastSpare: String { "\(path)/spare-last" }
+
+    func releaseLastSpare() -> Bool { rename(lastSpare, spares[0]) == 0 }
 
     private func makeEmpty(_ name: String) throws {
         _ = try DurableFile.makeDirectory(path)
@@ -127,18 +132,22 @@ final class TrailDirectory: Sendable {
         {
             plainCount -= zeros.count
         }
-        var bytes = Self.packedMagic
-        bytes.write(field: FileSummary(of: content, at: time).encode(for: file, key), length: .uint32)
         var length = compressBound(uLong(plainCount))
-        bytes += try [UInt8](unsafeUninitializedCapacity: Int(length)) { buffer, count in
+        let stream = try [UInt8](unsafeUninitializedCapacity: Int(length)) { buffer, count in
             guard compress2(buffer.baseAddress, &length, content.bytes, uLong(plainCount), Z_BEST_SPEED) == Z_OK else {
                 throw FileFailure(operation: .write, path: path(file.first, "packed"), errno: ENOMEM)
             }
             count = Int(length)
         }
+        var bytes = Self.packedMagic
+        bytes.write(field: FileSummary(of: content, streamByteCount: Int64(stream.count), at: time).encode(for: file, key), length: .uint32)
+        bytes += stream
         try DurableFile.write(bytes.span.bytes, to: path(file.first, "packed"))
         _ = removal.withLock { _ in unlink(path(file.first, "records")) }
     }
 
-    func remove(_ file: TrailFile) throws { try DurableFile.remove(path(file.first, "packed")) }
+    func remove(_ file: TrailFile) throws {
+        for ending in ["records.damaged", "packed.damaged"] { unlink(path(file.first, ending)) }
+        try DurableFile.remove(path(file.first, "packed"))
+    }
 }

@@ -34,9 +34,11 @@ extension Trail {
     static let stepDuration = Duration.milliseconds(500)
     private static let pageByteCount = 512 << 10
 
+    /// A record that is not as it was written is left out.
     package func search(_ query: AuditQuery, from start: UInt64, limit: Int) throws -> AuditPage {
         var (bytes, count) = ([UInt8](), 0)
         let end = try scan(query, from: start) { frame in
+            guard frame.isGenuine(directory.key) else { return true }
             frame.head.write(to: &bytes)
             bytes.write(field: frame.record.bytes, length: .uint32)
             count += 1
@@ -51,7 +53,7 @@ extension Trail {
         var step = (next: count + 1, isLast: false)
         while !step.isLast, !open.isEmpty {
             step = try scan(AuditQuery(), from: step.next) { frame in
-                guard open.contains(frame.request) else { return true }
+                guard open.contains(frame.request), frame.isGenuine(directory.key) else { return true }
                 let isKnown = frame.fields[.outcome]?.equals(AuditOutcome.unknown.rawValue) == false
                 found[frame.request] = isKnown
                 if isKnown { open.remove(frame.request) }

@@ -49,6 +49,7 @@ package struct Verification: Codable, Sendable {
     }
 
     private mutating func check(_ file: TrailFile, in directory: TrailDirectory) throws {
+        let isPacked = directory.packedByteCount(of: file) != nil
         let content = try directory.content(of: file)
         let before = head.take()
         checkedThrough = file.last
@@ -60,8 +61,9 @@ package struct Verification: Codable, Sendable {
             guard frame.fields[.action]?.equals(Retention.action) == true, let detail = frame.fields[.detail]?.text else { return }
             deletedThrough = max(deletedThrough, UInt64(detail.dropFirst(Retention.detail.count + 1)) ?? 0)
         }
-        if reached.count == file.last { head = reached } else { find(reached.count + 1, "it was changed, moved or removed") }
-        if directory.packedByteCount(of: file) != nil, try directory.summary(of: file) == nil {
+        guard reached.count == file.last else { return find(reached.count + 1, "it was changed, moved or removed") }
+        head = reached
+        if try directory.summary(of: file).map({ !$0.describes(content) }) ?? isPacked {
             find(file.first, "the index of its file was changed")
         }
     }

@@ -50,10 +50,12 @@ package enum AuditField: UInt8, Codable, Sendable {
     case issuedKey = 36
     /// Whom that key stands for.
     case issuedTo = 37
+    /// A ``resource`` that was refused in a call about several.
+    case denied = 38
 
     // MARK: What came of it
 
-    /// An ``AuditOutcome``.
+    /// An ``AuditOutcome``. A call that was refused in part has `denied` as a second one.
     case outcome = 40
     case errorCode = 41
     case errorMessage = 42

@@ -33,7 +33,7 @@ package struct Mutation: Equatable, Sendable {
     package var level: FeatureLevel
     /// By what the caller was allowed to do this. Nil for the account's root, which may do everything, and for the cluster's own work.
     package var permit: Permit?
-    /// Nil from a node that keeps no audit trail, and below the fifth level.
+    /// Who owes its records. Nil from a running node that keeps no audit trail, and below the fifth level.
     package var origin: Origin?
     package var command: Command
 

@@ -56,16 +56,22 @@ extension AuditFields {
     }
 
     /// Without a suffix, unless the caller gave one.
-    fileprivate mutating func add(asked address: SecretAddress, in scope: ARNScope) {
+    fileprivate mutating func add(asked address: SecretAddress, in scope: ARNScope, isDenied: Bool = false) {
         let (account, name, suffix) = (address.key.account.description, address.key.name.rawValue, address.suffix.map { "-" + $0.rawValue })
         add(.account, account)
         add(.secret, name)
-        add(.resource, "arn:\(scope.partition):secretsmanager:\(scope.region):\(account):secret:\(name)\(suffix ?? "")")
+        let arn = "arn:\(scope.partition):secretsmanager:\(scope.region):\(account):secret:\(name)\(suffix ?? "")"
+        add(.resource, arn)
+        if isDenied { add(.denied, arn) }
     }
 
     mutating func add(_ error: APIError, in format: WireFormat) {
         let wire = if case .query = format { error.code.queryForm } else { error.code.wire }
         let outcome: AuditOutcome = wire.type.hasPrefix("AccessDenied") ? .denied : wire.status >= 500 ? .unknown : .failed
+        // Who may do nothing shall not fill the trail, and what is malformed may be anything, such as the wrong file.
+        if self[.parameters]?.utf8.count ?? 0 > 1_024 || ["Malformed", "Validation", "InvalidParameter"].contains(where: wire.type.hasPrefix) {
+            self = without(.parameters)
+        }
         add(.outcome, outcome.rawValue)
         add(.errorCode, outcome == .denied ? "AccessDenied" : wire.type)
         // Other sentences may quote the input, and a caller may have put a value in the wrong place.
@@ -85,6 +91,15 @@ extension Call {
         }
     }
 
+    /// The role's account sees who asks for it.
+    func record(role arn: String) {
+        secrets.audit?.add { fields in
+            guard let account = try? TrustingRole.account(of: arn) else { return }
+            fields.add(.account, account.description)
+            fields.add(.resource, arn)
+        }
+    }
+
     func record(issued key: String, to session: Principal? = nil) {
         secrets.audit?.add { fields in
             fields.add(.issuedKey, key)
@@ -97,7 +112,7 @@ extension Call {
     func record(_ error: APIError, for secretID: String) {
         secrets.audit?.add { fields in
             guard let address = try? target(secretID).address else { return }
-            fields.add(asked: address, in: services.scope)
+            fields.add(asked: address, in: services.scope, isDenied: error.code == .accessDenied)
             fields.add(.detail, "failed=\(address.key.name.rawValue) (\(error.code.wire.type))")
         }
     }

@@ -26,8 +26,8 @@ package final class CallRecorder: Sendable {
 
     let trail: Trail
     let cluster: any ClusterTrails
-    /// Calls of LookupEvents that are under way.
-    let lookups = Atomic(0)
+    /// Calls of LookupEvents that are under way, by account.
+    let lookups = Mutex<[AccountID: Int]>([:])
     private let strangers = Mutex(Strangers())
 
     package init(_ trail: Trail, cluster: any ClusterTrails) { (self.trail, self.cluster) = (trail, cluster) }
@@ -62,6 +62,7 @@ package final class CallRecorder: Sendable {
         } else {
             record.fields.add(.outcome, AuditOutcome.ok.rawValue)
         }
+        if exchange.endpoint?.operation is BatchGetSecretValue.Type, record.fields.has(.denied) { record.fields = record.fields.with(.denied) }
         return trail.append(record, on: ticket.eventLoop)
     }
 

@@ -59,7 +59,7 @@ package struct CloudTrailEvent: Sendable {
         if !isForeign, let parameters = fields[.parameters] { json.value(json: parameters) } else { json.null() }
         json.name("responseElements")
         writeResponse(to: &json)
-        if !isForeign { json.object("additionalEventData") { writeAdditions(to: &$0) } }
+        json.object("additionalEventData") { writeAdditions(to: &$0) }
         json.member("requestID", entry.record.request.description)
         json.member("eventID", entry.head.link.description)
         json.member("readOnly", kind == .read)
@@ -130,6 +130,8 @@ package struct CloudTrailEvent: Sendable {
     }
 
     private func writeAdditions(to json: inout JSONWriter) {
+        if fields.has(.denied) { json.array("denied", resources.map(\.arn).filter(fields.all(.denied).contains)) { $0.string($1) } }
+        if isForeign { return }
         for (name, value) in details {
             json.name(name)
             json.string(value)

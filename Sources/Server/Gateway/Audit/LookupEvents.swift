@@ -26,7 +26,7 @@ enum LookupEvents: Operation {
     static let name = "LookupEvents"
 
     private static let eventsMax = 50
-    /// At one node at a time: each may read every trail.
+    /// Of one account at one node at a time: each may read every trail.
     private static let callsMax = 2
     /// Then a page leaves with what it has.
     private static let patience = Duration.seconds(5)
@@ -82,8 +82,9 @@ enum LookupEvents: Operation {
         let positions = try positions(in: input.nextToken, scope, call)
         let limit = min(input.maxResults.map { Int($0) } ?? eventsMax, eventsMax)
         let output = call.eventLoop.makeFutureWithTask {
-            defer { recorder.lookups.subtract(1, ordering: .relaxed) }
-            guard recorder.lookups.add(1, ordering: .relaxed).newValue <= callsMax else { throw APIError.throttled }
+            recorder.lookups.withLock { $0[call.account, default: 0] += 1 }
+            defer { recorder.lookups.withLock { $0[call.account, default: 0] -= 1 } }
+            guard recorder.lookups.withLock({ $0[call.account, default: 0] }) <= callsMax else { throw APIError.throttled }
             var search = try ClusterSearch(query, in: recorder.cluster, from: positions, pageSize: eventsMax + 1)
             var output = Output()
             let deadline = ContinuousClock.now + patience

@@ -33,7 +33,7 @@ enum RecordedParameters {
         fields.add(.parameters, utf8: text.readableBytesSpan)
     }
 
-    private static func write(_ value: JSONValue, to json: inout JSONWriter) {
+    private static func write(_ value: JSONValue, isTag: Bool = false, to json: inout JSONWriter) {
         switch value {
         case .null, .secret: json.null()
         case .bool(let flag): json.bool(flag)
@@ -41,14 +41,14 @@ enum RecordedParameters {
         case .string(let text): json.string(text)
         case .array(let values):
             json.beginArray()
-            for value in values { write(value, to: &json) }
+            for value in values { write(value, isTag: isTag, to: &json) }
             json.endArray()
         case .object(let members):
             json.beginObject()
             for member in members {
-                guard let name = spellings[member.name] else { continue }
+                guard let name = spellings[member.name], isTag || name != "value" else { continue }
                 json.name(name)
-                write(byteCount(member.value) <= byteCountMax ? member.value : .string("TOO_LONG"), to: &json)
+                write(byteCount(member.value) <= byteCountMax ? member.value : .string("TOO_LONG"), isTag: name == "tags", to: &json)
             }
             json.endObject()
         }

@@ -13,7 +13,8 @@ struct PastRefusal: Encodable {
 
     init(_ event: CloudTrailEvent, asking node: RunningNode, context: [String: [String]]) {
         let fields = event.fields
-        (requestId, time, message) = (event.entry.record.request.description, event.time, fields[.errorMessage] ?? "")
+        let partly = fields[.denied].map { "In a batch, not authorized to perform: secretsmanager:GetSecretValue on resource: \($0)" }
+        (requestId, time, message) = (event.entry.record.request.description, event.time, fields[.errorMessage] ?? partly ?? "")
         // A call may need several rights; AWS's sentence names the one that it lacked.
         let words = message.split(separator: " ").map(String.init)
         func word(after mark: String) -> String? { words.drop { $0 != mark }.dropFirst().first }

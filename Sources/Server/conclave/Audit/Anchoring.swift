@@ -54,11 +54,10 @@ struct Anchoring: Sendable {
         let isOwn = node == member.node.id
         let requests = debts.compactMap(\.call?.request) + debts.flatMap(\.acts).map(\.request)
         var isKnown = isOwn ? try trail.find(Set(requests), after: start) : [:]
-        let underWay = max(trail.opening.time, WallClock.now.millisecondsSince1970 - Self.patience)...
         var (keys, records) = ([AuditDebt.Key](), [AuditRecord]())
         for debt in debts {
             if var call = debt.call, isKnown[call.request] != true {
-                if isOwn, isKnown[call.request] == nil, underWay.contains(call.time) { continue }
+                if isOwn, isKnown[call.request] == nil, mayBeUnderWay(call) { continue }
                 call.fields.add(.outcome, AuditOutcome.ok.rawValue)
                 call.fields.add(.addendum, isKnown[call.request] == nil ? "SERVICE_OUTAGE" : "UPDATED_DATA")
                 records.append(call)
@@ -68,5 +67,12 @@ struct Anchoring: Sendable {
             keys.append(debt.key)
         }
         return (keys, records)
+    }
+
+    private func mayBeUnderWay(_ call: AuditRecord) -> Bool {
+        guard call.time >= trail.opening.time else { return false }
+        // An operator's command may write for minutes.
+        let factor: Int64 = call.fields[.callerType] == "Operator" && trail.missedCount == 0 ? 30 : 1
+        return abs(WallClock.now.millisecondsSince1970 - call.time) < factor * Self.patience
     }
 }

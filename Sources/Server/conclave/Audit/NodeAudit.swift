@@ -96,7 +96,7 @@ final class NodeAudit: Sendable {
         var (wasFailing, last): (Bool, (count: UInt64, needed: UInt64, hour: Int64)?) = (false, nil)
         repeat {
             // The anchored record stays, so that the next start finds it.
-            let anchored = member.node.board.featureLevel >= .fifth ? anchoredCount.load(ordering: .relaxed) : .max
+            let anchored = member.node.board.featureLevel >= .fifth ? countInState : .max
             let now = (count: trail.head.count, needed: forwarders.map(\.next).reduce(anchored, min), hour: WallClock.seconds / 3_600)
             if let last, last == now { continue }
             do {
@@ -115,14 +115,15 @@ final class NodeAudit: Sendable {
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
+    private var countInState: UInt64 { (try? store.auditAnchor(of: member.node.id).head.count) ?? 0 }
+
     func addMetrics(to page: inout MetricsPage) {
         let count = trail.head.count
         page.add("conclave_audit_records_total", .counter, "Records that this node has ever written to its audit trail.", count)
         page.add("conclave_audit_failing", .gauge, "1 while the audit trail cannot be written.", trail.isFailing ? 1 : 0)
         page.add("conclave_audit_missed_records_total", .counter, "Records that could not be written.", trail.missedCount)
         page.add("conclave_audit_bytes", .gauge, "Size of the trail's compressed files.", packedByteCount.load(ordering: .relaxed))
-        let anchored = (try? store.auditAnchor(of: member.node.id).head.count) ?? 0
-        page.add("conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.", count - min(count, anchored))
+        page.add("conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.", count - min(count, countInState))
         page.add(
             "conclave_audit_unforwarded_records", .gauge, "Records that the syslog server or the sink has not confirmed.",
             forwarders.map { (labels: [("to", $0.sink.name)], value: count + 1 - min(count + 1, $0.next)) })
@@ -140,7 +141,7 @@ extension Trail {
     }
 
     @discardableResult
-    fileprivate func note(_ fields: AuditFields) -> EventLoopFuture<Bool> {
+    func note(_ fields: AuditFields) -> EventLoopFuture<Bool> {
         append(AuditRecord(fields, at: WallClock.now.millisecondsSince1970), on: MultiThreadedEventLoopGroup.singleton.any())
     }
 }

@@ -43,7 +43,7 @@ private struct TrailReport: Encodable {
             reason = "\(error)"
         }
         if check.isDone { (firstRecord, lastRecord) = (check.first, check.checkedThrough) } else { missingRecords = anchoredRecords }
-        let losses = member.anchor.losses.filter { $0.upperBound > check.deletedThrough }.map {
+        let losses = member.anchor.losses.filter { reason == nil && $0.upperBound > check.deletedThrough }.map {
             Verification.Finding($0.lowerBound, "when the node started, it no longer had the records from here through \($0.upperBound) as they were")
         }
         findings = (losses + check.findings).sorted { $0.record < $1.record }

@@ -14,7 +14,7 @@ protocol AuditSink: Sendable {
 
 /// Brings a node's records to a sink: in order, each at least once. It reads them from the files, so no call waits for it.
 final class Forwarder: Sendable {
-    private static let batchMax = 1_000
+    private static let batchMax = 500
     private static let restSecondsMax = 30
 
     let sink: any AuditSink
@@ -29,15 +29,23 @@ final class Forwarder: Sendable {
         (self.sink, self.trail) = (sink, trail)
         let file = "\(directory.auditDirectory)/forwarded-\(sink.name)"
         positionFile = file
-        // Without a position everything is sent again.
-        position = Atomic(min((try? TextFile.read(file)).flatMap { UInt64($0.trimmed) } ?? 1, trail.opening.count + 1))
+        // Without a position that this node has written, everything is sent again.
+        let text = (try? TextFile.read(file)) ?? ""
+        let kept = UInt64(text.prefix { $0 != " " }) ?? 1
+        position = Atomic(text == Self.line(kept, sink, trail) ? min(kept, trail.opening.count + 1) : 1)
+    }
+
+    private static func line(_ position: UInt64, _ sink: any AuditSink, _ trail: Trail) -> String {
+        "\(position) \(trail.signature(of: "\(sink.name) \(position)"))\n"
     }
 
     func run(node: UInt64, region: String, logger: Logger) async {
-        var restSeconds = 1
+        var (restSeconds, limit) = (1, Self.batchMax)
         repeat {
             do {
-                while next <= trail.head.count, !Task.isCancelled, try await forwardSome(node: node, region: region) {}
+                while next <= trail.head.count, !Task.isCancelled, try await forward(limit, node: node, region: region) {
+                    limit = min(limit + limit / 16 + 1, Self.batchMax)
+                }
                 if restSeconds > 1 { logger.notice("the audit trail is forwarded again", metadata: ["to": "\(sink.name)"]) }
                 restSeconds = 1
             } catch {
@@ -45,19 +53,24 @@ final class Forwarder: Sendable {
                     logger.warning(
                         "the audit trail cannot be forwarded; its records are kept", metadata: ["to": "\(sink.name)", "error": "\(error)"])
                 }
+                // The batch may be too large for the other side.
+                limit = max(limit / 2, 1)
                 restSeconds = min(2 * restSeconds, Self.restSecondsMax)
             }
         } while (try? await Task.sleep(for: .seconds(restSeconds))) != nil
     }
 
     /// - Returns: Whether there are more.
-    private func forwardSome(node: UInt64, region: String) async throws -> Bool {
-        let page = try await blocking { [self] in try trail.search(AuditQuery(), from: next, limit: Self.batchMax) }
+    private func forward(_ limit: Int, node: UInt64, region: String) async throws -> Bool {
+        let page = try await blocking { [self] in try trail.search(AuditQuery(), from: next, limit: limit) }
         let events = try page.entries(of: node).map { CloudTrailEvent($0, region: region) }
         if !events.isEmpty { try await sink.deliver(events) }
+        if next + UInt64(events.count) < page.next {
+            trail.note(AuditFields(.act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(next) to \(page.next - 1)"]).with(.failed))
+        }
         position.store(page.next, ordering: .relaxed)
         // A full disk must not hold up what makes room. At worst some records are sent twice.
-        try? await blocking { [self] in try TextFile.write("\(page.next)\n", to: positionFile) }
+        try? await blocking { [self] in try TextFile.write(Self.line(page.next, sink, trail), to: positionFile) }
         return !page.isLast
     }
 }
