@@ -79,7 +79,12 @@ struct NodeProcess {
     }
 
     private func startAudit(_ desk: AuditDesk) async -> NodeAudit? {
-        guard let trail = desk.trail, let settings = settings.audit else { return nil }
+        guard let trail = desk.trail, let settings = settings.audit else {
+            if Glibc.access(directory.auditDirectory, F_OK) == 0 {
+                logger.warning("this node has kept an audit trail, and now answers calls without a record; set audit to true")
+            }
+            return nil
+        }
         return await NodeAudit(trail, settings, desk, in: directory, logger: logger)
     }
 

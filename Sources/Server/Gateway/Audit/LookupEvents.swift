@@ -150,13 +150,13 @@ enum LookupEvents: Operation {
 }
 
 extension AuditQuery {
-    /// - Parameter text: The name of a secret, or any ARN. That of a secret also finds the calls that asked for its name in vain.
+    /// - Parameter text: The name of a secret, or any ARN. That of a secret, whole or without its suffix, stands for its name and account.
     package mutating func require(resource text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 7, parts[5] == "secret" else { return require(text, in: parts.count > 1 ? .resource : .secret) }
         let suffixCount = parts[6].dropLast(6).hasSuffix("-") ? 7 : 0
         require(String(parts[6]), String(parts[6].dropLast(suffixCount)), in: .secret)
-        require(text, String(text.dropLast(suffixCount)), in: .resource)
+        require(String(parts[4]), in: .account)
     }
 }
 

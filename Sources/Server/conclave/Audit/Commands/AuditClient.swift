@@ -41,14 +41,14 @@ struct AuditClient: ClusterTrails {
         return (events.reversed(), search.failures)
     }
 
-    /// Of all nodes. Says on standard error if they have deleted records that would count.
+    /// Of all nodes. Says on standard error if their records do not reach back far enough.
     func tally(_ subject: AuditTally.Subject, of query: AuditQuery) -> (AuditTally, failures: [UInt64: String]) {
         var (sum, failures) = (AuditTally(), [UInt64: String]())
         for id in nodes() {
             do {
                 let oldest = try (ask(id, .search(AuditQuery(), from: 1, limit: 1)) as AuditPage).entries(of: id).first
-                if let oldest, oldest.head.count > 1, oldest.record.time > query.since {
-                    FileHandles.say("Node \(id) has no records from before \(event(oldest).time) any more.")
+                if let oldest, oldest.head.count > 1 || subject == .readings, oldest.record.time > query.since {
+                    FileHandles.say("The trail of node \(id) begins at \(event(oldest).time); earlier calls may be missing.")
                 }
                 var next: UInt64? = 1
                 while let start = next {

@@ -26,7 +26,10 @@ struct AuditCommands: AsyncParsableCommand {
             if node.format == .json {
                 FileHandles.print(events.map { $0.json + "\n" }.joined())
             } else {
-                FileHandles.print(events.isEmpty ? "No record fits.\n" : TextTable.text(CloudTrailEvent.heads, events.map(\.cells)))
+                FileHandles.print(
+                    events.isEmpty
+                        ? "No record fits. Filters match exactly: with case, and without wildcards.\n"
+                        : TextTable.text(CloudTrailEvent.heads, events.map(\.cells)))
             }
             if found.count > count { FileHandles.say("There are older ones; raise --limit, or use 'conclave audit export'.") }
             try AuditClient.end(with: failures)

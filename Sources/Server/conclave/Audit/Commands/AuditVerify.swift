@@ -55,7 +55,7 @@ private struct TrailReport: Encodable {
             switch state {
             case .intact: "intact, records \(firstRecord ?? 0) to \(lastRecord ?? 0), anchored through \(anchoredRecords)"
             case .damaged: "DAMAGED, the first bad record is \(findings.first?.record ?? 0)"
-            case .unchecked: "NOT CHECKED, \(reason ?? ""); at least \(anchoredRecords) records are missing"
+            case .unchecked: "NOT CHECKED, \(reason ?? "")" + (anchoredRecords > 0 ? "; at least \(anchoredRecords) records are out of reach" : "")
             case .removed: "removed from the cluster; at least \(anchoredRecords) records went with it"
             }
         return "Node \(node): \(summary).\n" + findings.map { "  Record \($0.record): \($0.problem).\n" }.joined()

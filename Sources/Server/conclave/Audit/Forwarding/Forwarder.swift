@@ -50,8 +50,9 @@ final class Forwarder: Sendable {
                 restSeconds = 1
             } catch {
                 if restSeconds == 1, !Task.isCancelled {
+                    let reason = (error as? AgentFailure)?.distrust.map { "its certificate is not trusted (\($0)); see audit-ca-file" } ?? "\(error)"
                     logger.warning(
-                        "the audit trail cannot be forwarded; its records are kept", metadata: ["to": "\(sink.name)", "error": "\(error)"])
+                        "the audit trail cannot be forwarded; its records are kept", metadata: ["to": "\(sink.name)", "error": "\(reason)"])
                 }
                 // The batch may be too large for the other side.
                 limit = max(limit / 2, 1)
