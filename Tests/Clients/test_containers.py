@@ -69,10 +69,11 @@ class Container:
         is_own = host == "0.0.0.0"
         return self.network.address(self.host if is_own else host, port, is_own)
 
+    def command(self, arguments: tuple) -> list:
+        return [*self.network.through, executable(), *map(self._here, arguments)]
+
     def run(self, *arguments: str) -> str:
-        done = subprocess.run(
-            [*self.network.through, executable(), *map(self._here, arguments)], env=self.environment, stdin=subprocess.DEVNULL, capture_output=True,
-            text=True, timeout=60)
+        done = subprocess.run(self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -81,9 +82,7 @@ class Container:
         self.spawn("serve")
 
     def spawn(self, *arguments: str) -> None:
-        self.process = subprocess.Popen(
-            [*self.network.through, executable(), *map(self._here, arguments)], env=self.environment, stdin=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL)
+        self.process = subprocess.Popen(self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def answers(self, path: str) -> bool:
         assert self.process is not None and self.process.poll() is None, "it ended"
@@ -121,11 +120,12 @@ def use(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
     wait_for(lambda: json.loads(containers[0].run("cluster", "members", "--format", "json"))["tolerated_losses"] == losses, 60, "all to vote")
 
 
-def use_runner(runner: Container, node: Container, key: dict, tmp_path: Path) -> None:
-    """It runs a function. `key` is the root's, which these runners have too."""
+def use_runner(runner: Container, node: Container, host: str, key: dict, tmp_path: Path) -> None:
+    """It runs a function. `host` is its name for the node; `key` is the root's, which these runners have too."""
     node.client(key, tmp_path / "ca.pem").create_secret(Name="token", SecretString=new_value())
-    runner.run("function", "create", "generate", "--kind", "generated", "--secret", "token")
-    runner.run("rotation", "check", "token", "--function", "generate")
+    one_node = ("--endpoint-url", f"https://{host}:{API}")
+    runner.run("function", "create", "generate", "--kind", "generated", "--secret", "token", *one_node)
+    runner.run("rotation", "check", "token", "--function", "generate", *one_node)
 
 
 def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
@@ -159,7 +159,7 @@ def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     variables = {name: re.sub(r"\$\{RUNNER_(\w+):-\}", lambda found: key[found[1].lower()], text) for name, text in service["environment"].items()}
     containers.append(Container(network, "runner", mounts, variables))
     containers[-1].spawn(*service["command"])
-    use_runner(containers[-1], first, key, tmp_path)
+    use_runner(containers[-1], first, "node-1", key, tmp_path)
 
 
 @pytest.mark.skipif(not can_change_hosts(), reason="pods cannot have names here")
@@ -238,7 +238,7 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     (runner,) = resources["Deployment"]["spec"]["template"]["spec"]["containers"]
     containers.append(add(runner, "runner"))
     containers[-1].spawn(*runner["args"])
-    use_runner(containers[-1], nodes[0], key, tmp_path)
+    use_runner(containers[-1], nodes[0], "conclave", key, tmp_path)
 
     lost = containers.pop(1).process
     assert lost is not None

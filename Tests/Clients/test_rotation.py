@@ -1,4 +1,4 @@
-"""RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests play the runner, so they decide what happens when."""
+"""RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests play the runner."""
 from __future__ import annotations
 
 import json
@@ -182,7 +182,8 @@ def test_a_step_writes_its_own_secret_alone(node, sm, secret, name):
 
 def test_a_rotation_token_is_for_one_version_while_its_step_runs(node, sm, name, function, token):
     turn = Turn(node, function)
-    put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"], "RotationToken": turn.event["RotationToken"]}
+    put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"]}
+    put["RotationToken"] = turn.event["RotationToken"]
     for wrong in ({"SecretId": sm.create_secret(Name=new_name())["ARN"]}, {"ClientRequestToken": new_token()}, {"RotationToken": new_token()}):
         with refusal("InvalidRequestException", containing=["RotationToken"]):
             sm.put_secret_value(**{**put, **wrong})
@@ -201,13 +202,21 @@ def test_the_caller_must_be_allowed_to_invoke_also_the_stored_function(node, nam
 def test_the_permission_of_the_function_counts_at_each_step(node, sm, name, function, token):
     functions = node.client(service="lambda")
     other = sm.create_secret(Name=new_name())["ARN"]
-    functions.remove_permission(FunctionName=function, StatementId="rotation")
+    functions.remove_permission(FunctionName=function, StatementId="for-rotation")
     functions.add_permission(FunctionName=function, StatementId="one", Action="lambda:*", Principal="secretsmanager.amazonaws.com", SourceArn=other)
     assert not receive(node, function)
     assert "cannot invoke" in wait_for_event(node, name, token, "stepFailed")["Detail"]
     with refusal("AccessDeniedException", containing=["Secrets Manager cannot invoke"]):
         sm.rotate_secret(SecretId=name, ClientRequestToken=token)
     sm.rotate_secret(SecretId=other, RotationLambdaARN=function)
+
+
+def test_a_function_that_may_not_read_the_value_cannot_guess_it(node, sm, secret, name, value):
+    function = register(node, Role=make_role(node, "secretsmanager:DescribeSecret"))
+    token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
+    Turn(node, function).end(error=f"guess {value}")
+    said = wait_for_event(node, name, token, "stepFailed")["Detail"]
+    assert "secretsmanager:GetSecretValue" in said and "guess" not in said
 
 
 def test_a_policy_that_changes_meanwhile_counts(node, sm, name, function, token):

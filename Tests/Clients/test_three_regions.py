@@ -1,6 +1,7 @@
 """Three regions that share their accounts: keys that work everywhere, the AWS CLI, and the loss of the home."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import subprocess
@@ -79,7 +80,8 @@ def test_a_key_works_where_the_replica_is_until_it_is_taken_away(regions, name, 
             node.client(service="iam").create_user(UserName="x")
     assert f"region {HOME} is home" in refusal(conclave("account", "disable", ACCOUNT, "--data-dir", regions.away.data))
     for path in regions.directory.rglob("*"):
-        assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), f"the secret of a key is in {path}"
+        with contextlib.suppress(FileNotFoundError):
+            assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), f"the secret of a key is in {path}"
     regions.home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     for node in regions.nodes:
         until("UnrecognizedClientException", read, node, key, name)
@@ -110,6 +112,17 @@ def test_identities_that_a_region_has_stay_until_its_operator_gives_them_up(regi
     assert users() == ["ours", "ours-too"] and read(regions.away, root, "x") == "UnrecognizedClientException"
     regions.operate(regions.away, "accounts", "replace", number, "--accept-data-loss")
     until(["theirs"], users)
+
+
+def test_the_longest_user_arrives_and_a_longer_one_is_refused(regions):
+    iam, user = regions.home.client(service="iam"), new_reader(regions.home)["UserName"]
+    policy = document("*", Resource="*")
+    # A line end takes two bytes in the user's row.
+    iam.put_user_policy(UserName=user, PolicyName="long", PolicyDocument=policy.replace(" ", "\n" * 130_000, 1))
+    with pytest.raises(ClientError, match="LimitExceeded"):
+        iam.put_user_policy(UserName=user, PolicyName="more", PolicyDocument=policy.replace(" ", "\n" * 500, 1))
+    until("ResourceNotFoundException", read, regions.away, new_reader(regions.home), "x")
+    assert regions.away.client(service="iam").list_user_policies(UserName=user)["PolicyNames"] == ["long"]
 
 
 def test_there_is_one_home(regions):

@@ -43,7 +43,7 @@ def register(node: Any, handler: str = "conclave.generated", *, code: bytes | No
     members["Role"] = members.get("Role") or make_role(node)
     made = functions.create_function(Handler=handler, Code={"ZipFile": code} if code else {}, Environment={"Variables": variables or {}}, **members)
     functions.add_permission(
-        FunctionName=made["FunctionArn"], StatementId="rotation", Action="lambda:InvokeFunction", Principal="secretsmanager.amazonaws.com")
+        FunctionName=made["FunctionArn"], StatementId="for-rotation", Action="lambda:InvokeFunction", Principal="secretsmanager.amazonaws.com")
     return made["FunctionArn"]
 
 
@@ -106,7 +106,8 @@ class Turn:
         secret, token = self.event["SecretId"], self.event["ClientRequestToken"]
         if self.event["Step"] == "createSecret":
             self.client().put_secret_value(
-                SecretId=secret, ClientRequestToken=token, SecretString=value, VersionStages=["AWSPENDING"], RotationToken=self.event["RotationToken"])
+                SecretId=secret, ClientRequestToken=token, SecretString=value, VersionStages=["AWSPENDING"],
+                RotationToken=self.event["RotationToken"])
         if self.event["Step"] == "finishSecret":
             client = self.client()
             old = client.get_secret_value(SecretId=secret)["VersionId"]

@@ -39,7 +39,7 @@ struct RegionReturn: Codable, Sendable {
 
     var text: String {
         let count = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
-        let identities = accounts.map { "The users, roles, policies and keys of the account \($0) will be as region \(region) has them.\n" }.joined()
+        let identities = accounts.map { "The users, roles and policies of the account \($0) will be as region \(region) has them.\n" }.joined()
         if isDone { return "\(count) here will follow region \(region).\n" + identities }
         let rows = secrets.map { [$0.account, $0.name, $0.lostVersions.isEmpty ? "-" : $0.lostVersions.joined(separator: ", ")] }
         return TextTable.text(["ACCOUNT", "SECRET", "NEVER ARRIVED"], rows) + """
@@ -65,9 +65,10 @@ struct RegionPromotion: Codable, Sendable {
         guard replicas > 0 || movesHome else { return "Nothing here follows region \(region).\n" }
         let secrets = replicas == 1 ? "1 secret" : "\(replicas) secrets"
         var lines = ["Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."]
-        if movesHome { lines.append("It \(isPromoted ? "is" : "will be") home to the accounts.") }
+        if movesHome { lines.append("It \(isPromoted ? "is" : "will be") home to the accounts, and shares all that it has.") }
         lines += followers.map { "Region \($0) will follow this one, and lose what it has got that this one has not." }
         lines += unpaired.map { "Region \($0) follows \(region) too, and will not follow this one: the two are not paired." }
+        if replicas > 0 { lines.append("A promotion switches the rotation of these secrets off. RotateSecret here switches it on.") }
         if !isPromoted {
             lines.append("Changes that have not arrived here are lost.")
             lines.append("If \(region) is only cut off, it still accepts writes until the link is back: stop its programs first.")

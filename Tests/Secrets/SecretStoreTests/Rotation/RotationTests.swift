@@ -29,7 +29,8 @@ struct RotationTests {
 
     private func claim(nonce: UInt64 = 7) throws {
         guard let key = try report().rotation.invocation else { return }
-        try fixture.apply(.function(.claim(key, InvocationClaim(nonce: nonce, receipt: "", runner: "r"), until: fixture.now.adding(milliseconds: 60_000))))
+        try fixture.apply(
+            .function(.claim(key, InvocationClaim(nonce: nonce, receipt: "", runner: "r"), until: fixture.now.adding(milliseconds: 60_000))))
     }
 
     private func complete(isError: Bool = false) throws {
@@ -123,6 +124,23 @@ struct RotationTests {
         try lead(at: fixture.now.adding(days: 1))
         for _ in 0..<4 { try step() }
         #expect(try fixture.labels("s")["new"] == ["AWSCURRENT", "AWSPENDING"])
+    }
+
+    @Test func `a value that was taken back does not return`() throws {
+        try apply(.rotate(function: Self.function, nil, .now(token: VersionID("leaked"))))
+        for _ in 0..<4 { try step() }
+        _ = try fixture.move("s", "AWSCURRENT", from: "leaked", to: "first")
+        try lead(at: fixture.now.adding(days: 2))
+        #expect(try report().rotation.run?.hasValue == false && fixture.labels("s")["leaked"] == ["AWSPREVIOUS"])
+    }
+
+    @Test func `a rotation that stands still or is given up behind setSecret counts as failing`() throws {
+        func failing(inDays days: Int) throws -> Int { try fixture.store.rotationTroubles(at: fixture.now.adding(days: days)).failing }
+        try lead(at: fixture.now.adding(days: 2))
+        for _ in 0..<2 { try step() }
+        #expect(try [0, 1].map(failing) == [0, 1])
+        _ = try fixture.put("s", "by hand")
+        #expect(try failing(inDays: 0) == 1)
     }
 
     @Test func `code goes when no function has it`() throws {
