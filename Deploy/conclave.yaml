@@ -71,6 +71,22 @@ data-dir: /var/lib/conclave
 # true lets rotation schedules count in seconds: for trials.
 #short-schedules: false
 
+# true puts every call on record, in audit/ of the data directory. Without this line no trail is kept.
+audit: true
+
+# While the trail cannot be written: refuse calls, or continue and count them.
+#audit-on-failure: refuse
+
+# The oldest files of the trail are deleted by age and by size, once they are forwarded.
+#audit-keep-days: 400
+#audit-keep-bytes: 1073741824
+
+# Where the trail is forwarded to, over TLS; the value of the sink's Authorization header; and their authorities, if not the system's.
+#audit-syslog: logs.example.org:6514
+#audit-sink: https://logs.example.org/conclave
+#audit-sink-authorization-file: /etc/conclave/sink-authorization
+#audit-ca-file: /etc/conclave/logs-ca.pem
+
 # How long requests may take after the node was told to stop. The service's TimeoutStopSec must be higher.
 #shutdown-grace-seconds: 30
 
