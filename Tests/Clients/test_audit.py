@@ -12,7 +12,7 @@ import pytest
 from botocore.exceptions import ClientError
 from botocore.serialize import create_serializer
 
-from support.audit import AUDITED, awaited, metrics, records, run, told
+from support.audit import AUDITED, LONG, awaited, metrics, records, run, told
 from support.functions import Turn, register, user_clients
 from support.identities import as_somebody, document
 from support.node import ACCOUNT, Node, new_name, new_token, new_value, with_options
@@ -179,6 +179,7 @@ class AuditedRegions(Regions):
         super().start(node)
 
 
+@LONG
 def test_both_regions_record_a_replication(tmp_path, name, value):
     regions = AuditedRegions(tmp_path)
     try:

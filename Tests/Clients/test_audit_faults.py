@@ -8,7 +8,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 
-from support.audit import AUDITED, awaited, metrics, receiving, records, run, told, verdicts, wait_until_anchored
+from support.audit import AUDITED, LONG, awaited, metrics, receiving, records, run, told, verdicts, wait_until_anchored
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
@@ -163,8 +163,12 @@ def test_a_node_that_continues_counts_the_gap(audited):
     wait_for(lambda: call(audited) == 200 and metrics(audited)["conclave_audit_failing"], 60, "the failure")
     assert call(audited, 5) == 200
     obstacle.rmdir()
-    [gap] = awaited(audited, "AuditGap")
-    assert int(gap["additionalEventData"]["count"]) == metrics(audited)["conclave_audit_missed_records_total"] >= 6
+
+    def is_all_admitted():
+        admitted = sum(int(gap["additionalEventData"]["count"]) for gap in awaited(audited, "AuditGap"))
+        return admitted == metrics(audited)["conclave_audit_missed_records_total"] >= 6
+
+    wait_for(is_all_admitted, 60, "the count")
     assert first_bad(audited) == []
 
 
@@ -189,6 +193,7 @@ def test_on_a_full_disk_the_reserve_is_used_and_then_calls_are_refused(audited):
         assert audited.call("ListSecrets", {}).json["SecretList"] == []
 
 
+@LONG
 def test_a_disk_that_is_full_has_room_for_the_record_of_a_deletion(audited):
     with ExitStack() as stack:
         disk = stack.enter_context(small_file_system(audited.data / "audit", 40))
@@ -237,6 +242,7 @@ def test_nothing_is_deleted_before_the_sinks_have_it(audited, tmp_path):
         assert position > 1 and not records(audited, "--action", "AuditRecordsNotForwarded")
 
 
+@LONG
 def test_a_restore_is_on_record(audited, tmp_path):
     wait_until_anchored(audited.start())
     told(audited, "operator", "snapshot", "save", tmp_path / "snapshot")

@@ -8,7 +8,7 @@ enum Variables {
     /// What is no setting of `serve` and no mistake: variables of other commands, and of the scripts in Cluster/ and Tests/.
     private static let others: Set<String> = [
         NodeJoin.tokenVariable, OperatorInit.secretVariable, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY", "CONCLAVE_CHECK",
-        "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_NODES", "CONCLAVE_PROMTOOL", "CONCLAVE_REGION",
+        "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_LONG", "CONCLAVE_NODES", "CONCLAVE_PROMTOOL", "CONCLAVE_REGION",
         "CONCLAVE_SECOND_ENDPOINT", "CONCLAVE_STATE_DIR", "CONCLAVE_TERRAFORM", "CONCLAVE_VENV",
     ]
 
