@@ -1,3 +1,4 @@
+import Foundation
 import Logging
 import NIOCore
 import NIOPosix
@@ -64,11 +65,15 @@ struct AuditTests {
 
     @Test("a full file is closed, and deleted when it is old and nobody needs it")
     func files() throws {
-        let (state, now, loop) = (try StoreFixture(), Atomic<Int64>(0), MultiThreadedEventLoopGroup.singleton.next())
-        let trail = try Trail(path: state.directory + "/audit", key: key, failureMode: .refuse, logger: Logger(label: "test")) {
+        let now = Atomic<Int64>(0)
+        let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())
+        let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) {
             now.load(ordering: .relaxed)
         }
-        defer { withExtendedLifetime(state) { trail.close() } }
+        defer {
+            trail.close()
+            try? FileManager.default.removeItem(atPath: path)
+        }
         var long = record
         long.fields.add(.detail, String(repeating: "x", count: 400_000))
         for written in (0..<12).map({ _ in trail.append(long, on: loop) }) { #expect(try written.wait()) }
