@@ -88,7 +88,8 @@ struct StateTables: Sendable {
     /// Every table. One that comes new has no rows below its level.
     var all: [StateTable] {
         [
-            secrets, values, policies, listing, deletions, accounts, accessKeys, nodes, joinTokens, cluster, proposals, proposalOrder, versions, identities,
+            secrets, values, policies, listing, deletions, accounts, accessKeys, nodes, joinTokens, cluster, proposals, proposalOrder, versions,
+            identities,
             regions, replication, deliveries, rotations, functions, code, invocations, alarms, audit, meta,
         ]
     }

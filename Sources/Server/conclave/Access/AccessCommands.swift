@@ -36,7 +36,9 @@ struct AccessCommands: AsyncParsableCommand {
 
         func run() async throws {
             if lastDenied || requestId != nil { return try await explainRefusals() }
-            guard let principal, let action, let resource else { throw ValidationError("Give --principal, --action and --resource, or --last-denied.") }
+            guard let principal, let action, let resource else {
+                throw ValidationError("Give --principal, --action and --resource, or --last-denied.")
+            }
             let question = AccessQuestion(principal: principal, action: action, resource: resource, context: try Self.context(facts))
             let answer = try node.ask(.explainAccess(question))
             if node.format == .json { FileHandles.print(answer) } else { FileHandles.print(try AccessReport(answer).text) }

@@ -58,11 +58,12 @@ struct ServeSettings: Sendable {
     /// `audit` and `audit-...`. Default: no trail.
     var audit: AuditSettings?
 
-    static let names = [
-        "data-dir", "listen", "peer-listen", "peer-advertise", "api-advertise", "ops-listen", "join", "join-token-file", "join-identity-file",
-        "join-authority-file", "tls-names", "seal-key-file", "tls-certificate-file", "tls-key-file", "event-loops", "connections-max",
-        "requests-per-second-max", "log-level", "reserve-free-bytes", "shutdown-grace-seconds", "snapshot-directory", "short-schedules",
-    ] + AuditSettings.names
+    static let names =
+        [
+            "data-dir", "listen", "peer-listen", "peer-advertise", "api-advertise", "ops-listen", "join", "join-token-file", "join-identity-file",
+            "join-authority-file", "tls-names", "seal-key-file", "tls-certificate-file", "tls-key-file", "event-loops", "connections-max",
+            "requests-per-second-max", "log-level", "reserve-free-bytes", "shutdown-grace-seconds", "snapshot-directory", "short-schedules",
+        ] + AuditSettings.names
     /// Those that take several values: separated by commas, in the file also as a list.
     static let lists = ["join", "tls-names"]
 
