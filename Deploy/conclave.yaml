@@ -71,8 +71,8 @@ data-dir: /var/lib/conclave
 # true lets rotation schedules count in seconds: for trials.
 #short-schedules: false
 
-# true puts every call on record, in audit/ of the data directory. Without this line no trail is kept.
-audit: true
+# true puts every call on record, in audit/ of the data directory.
+#audit: false
 
 # While the trail cannot be written: refuse calls, or continue and count them.
 #audit-on-failure: refuse

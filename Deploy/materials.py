@@ -5,6 +5,7 @@ usage: materials.py VERSION SWIFT_VERSION DIRECTORY
 from __future__ import annotations
 
 import json
+import re
 import sys
 from pathlib import Path
 from typing import Any
@@ -29,7 +30,9 @@ def component(name: str, version: str, licence: str, url: str) -> dict[str, Any]
 
 
 def bill(version: str, swift: str) -> dict[str, Any]:
+    (zlib,) = re.findall(r'#define ZLIB_VERSION "(.+)"', Path("/usr/include/zlib.h").read_text())
     runtime = [
+        {**component("zlib", zlib, "Zlib", ""), "purl": f"pkg:generic/zlib@{zlib}"},
         component("swift", swift, "Apache-2.0 WITH Swift-exception", "github.com/swiftlang/swift"),
         component("swift-foundation-icu", swift, "Unicode-3.0", "github.com/swiftlang/swift-foundation-icu"),
     ]

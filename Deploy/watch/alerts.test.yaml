@@ -211,3 +211,14 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="ConclaveRotationFails", alertstate="firing", severity="critical"}', value: 1}
           - {labels: 'ALERTS{alertname="ConclaveRotationOverdue", alertstate="firing", severity="warning"}', value: 1}
+
+  - name: a node cannot write its audit trail
+    interval: 1m
+    input_series:
+      - {series: 'conclave_audit_failing{instance="a"}', values: 0x5 1x5}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ConclaveAuditFails", alertstate="firing", instance="a", severity="critical"}', value: 1}

@@ -160,6 +160,14 @@ groups:
           summary: No scheduled snapshot could be restored for {{ $value | humanizeDuration }}.
           runbook: docs/troubleshooting.md#conclavesnapshotunproved
 
+      - alert: ConclaveAuditFails
+        expr: conclave_audit_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit trail."
+          runbook: docs/troubleshooting.md#conclaveauditfails
+
       - alert: ConclaveRotationFails
         expr: max by (cluster) (conclave_rotations_failing) > 0
         for: 10m

@@ -46,7 +46,7 @@ def names_with_a_region(directory: Path) -> set:
 
 
 def test_a_running_cluster_has_every_metric_that_is_asked_for(tmp_path: Path) -> None:
-    cluster = Cluster(tmp_path, options=["--ops-listen", "127.0.0.1:0"])
+    cluster = Cluster(tmp_path, options=["--ops-listen", "127.0.0.1:0", "--audit", "true"])
     try:
         node = cluster.start(2).nodes[0]
 

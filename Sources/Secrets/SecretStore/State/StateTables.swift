@@ -89,8 +89,7 @@ struct StateTables: Sendable {
     var all: [StateTable] {
         [
             secrets, values, policies, listing, deletions, accounts, accessKeys, nodes, joinTokens, cluster, proposals, proposalOrder, versions,
-            identities,
-            regions, replication, deliveries, rotations, functions, code, invocations, alarms, audit, meta,
+            identities, regions, replication, deliveries, rotations, functions, code, invocations, alarms, audit, meta,
         ]
     }
 
