@@ -31,7 +31,7 @@ enum SnapshotTarget: Equatable {
         }
         switch status.st_mode & S_IFMT {
         case S_IFREG where Self.holdsKeys(name):
-            throw SettingsError(description: "'\(name)' looks like a seal key or another file that a node cannot do without; name another file")
+            throw SettingsError(description: "'\(name)' looks like a seal key or a keyring; name another file")
         case S_IFREG: self = .file(Self.resolve(name) ?? name)
         case S_IFDIR: throw SettingsError(description: "'\(name)' is a directory; name a file in it")
         default:
@@ -48,7 +48,7 @@ enum SnapshotTarget: Equatable {
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
         var start = [UInt8](repeating: 0, count: 17)
-        return read(descriptor, &start, start.count) > 0 && ["conclave-keyring", "conclave-identity"].contains { start.starts(with: $0.utf8) }
+        return read(descriptor, &start, start.count) > 0 && start.starts(with: "conclave-keyring".utf8)
     }
 
     /// The path behind all symbolic links; nil, with `errno`, if there is nothing.
