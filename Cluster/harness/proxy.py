@@ -77,7 +77,7 @@ class LinkProxies:
         host, _, port = target.rpartition(":")
 
         async def accepted(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            caller = self._caller(writer.get_extra_info("peername")[1])
+            caller = self._caller(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
             await self._join(caller, slot, reader, writer, host, int(port))
 
         server = await asyncio.start_server(accepted, "127.0.0.1", 0)
@@ -119,9 +119,10 @@ class LinkProxies:
         while link in self._cut:
             await self._changed.wait()
 
-    def _caller(self, port: int) -> Optional[int]:
+    def _caller(self, port: int, dialled: int) -> Optional[int]:
         """The slot whose process has this port as its own end."""
-        inode = socket_inode(port)
+        # The kernel's list can skip a line while other sockets come and go.
+        inode = socket_inode(port, dialled) or socket_inode(port, dialled)
         if inode is None:
             return None
         for pid, slot in list(self._slots.items()):
@@ -130,12 +131,12 @@ class LinkProxies:
         return None
 
 
-def socket_inode(port: int) -> Optional[str]:
-    """Of the connected IPv4 socket on 127.0.0.1 with this local port."""
-    local = f"0100007F:{port:04X}"
+def socket_inode(port: int, dialled: int) -> Optional[str]:
+    """Of the connected IPv4 socket on 127.0.0.1 with these ends. Connections to other ports can have the same local port."""
+    ends = [f"0100007F:{end:04X}" for end in (port, dialled)]
     for line in Path("/proc/net/tcp").read_text().splitlines()[1:]:
         fields = line.split()
-        if fields[1] == local:
+        if fields[1:3] == ends:
             return fields[9]
     return None
 

@@ -199,9 +199,7 @@ def test_all_regions_follow_a_promotion_and_the_home_moves(regions, name, value)
     regions.operate(home, "rejoin", AWAY, "--accept-data-loss")
     until("newer", read, home, new, name)
     for node in regions.nodes:
-        # Accounts and secrets travel apart.
-        until("UnrecognizedClientException", read, node, late, name)
-        assert read(node, old, name) == "newer"
+        assert (read(node, old, name), read(node, late, name)) == ("newer", "UnrecognizedClientException")
 
     regions.operate(third, "accounts", "leave")
     assert read(third, new_reader(third), name) == "newer"
