@@ -232,7 +232,7 @@ def test_nobody_who_reads_is_no_success(own_node):
 
 
 def test_no_snapshot_takes_the_place_of_a_key(own_node):
-    for file in (own_node.data / "seal.key", own_node.data / "keyring"):
+    for file in (own_node.data / "seal.key", own_node.data / "keyring", own_node.data / "identity"):
         inode = file.stat().st_ino
         assert "name another file" in refusal(conclave("operator", "snapshot", "save", file, "--data-dir", own_node.data))
         assert file.stat().st_ino == inode

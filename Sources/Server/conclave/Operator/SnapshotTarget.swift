@@ -31,7 +31,7 @@ enum SnapshotTarget: Equatable {
         }
         switch status.st_mode & S_IFMT {
         case S_IFREG where Self.holdsKeys(name):
-            throw SettingsError(description: "'\(name)' looks like a seal key or a keyring; name another file")
+            throw SettingsError(description: "'\(name)' looks like a seal key or another file that a node cannot do without; name another file")
         case S_IFREG: self = .file(Self.resolve(name) ?? name)
         case S_IFDIR: throw SettingsError(description: "'\(name)' is a directory; name a file in it")
         default:
@@ -47,8 +47,10 @@ enum SnapshotTarget: Equatable {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
-        var start = [UInt8](repeating: 0, count: 17)
-        return read(descriptor, &start, start.count) > 0 && start.starts(with: "conclave-keyring".utf8)
+        var start = [UInt8](repeating: 0, count: 32)
+        guard read(descriptor, &start, start.count) > 0 else { return false }
+        // An identity begins with the length of its name, in four bytes.
+        return start.starts(with: "conclave-keyring".utf8) || start.dropFirst(4).starts(with: "conclave-identity".utf8)
     }
 
     /// The path behind all symbolic links; nil, with `errno`, if there is nothing.
