@@ -160,9 +160,10 @@ ensure_venv() {
 }
 
 # With Swift's runtime inside: the executable runs on machines without Swift, and calls the runtime without a detour. C code that says in which
-# file it gave up does not name the folder of the checkout, so the executable is the same wherever it is made.
+# file it gave up does not name the folder of the checkout, so the executable is the same wherever it is made. It keeps the names of its functions, but
+# no line numbers, which take long to compile and which no package has.
 # shellcheck disable=SC2034 # read by the scripts that source this
-release_build=(swift build -c release --static-swift-stdlib -Xcc "-ffile-prefix-map=$root=.")
+release_build=(swift build -c release --static-swift-stdlib -debug-info-format none -Xcc "-ffile-prefix-map=$root=.")
 
 # build_release: with progress on the terminal. An executable given as CONCLAVE_BINARY is taken as it is.
 build_release() {

@@ -18,7 +18,9 @@ struct ApplyMemory: Sendable {
 ///
 /// Every change goes through ``put(_:key:value:in:)``, ``seal(_:key:plaintext:in:)`` and ``delete(_:key:in:)``, which also feed the running state
 /// hash: `SHA-256(previous hash || index || term || every change in order)`. The slices `Transition+….swift` hold one family of commands each.
-struct Transition: ~Copyable {
+///
+/// Nobody copies it, but it is not `~Copyable`: to check that, the compiler goes through every member of every command in each method, for minutes.
+struct Transition {
     let store: SecretStore
     let mutation: Mutation
     let index: UInt64
@@ -142,7 +144,7 @@ struct Transition: ~Copyable {
     var nextValueNumber: UInt64 { position.nextValueNumber }
 
     /// Ends the step: the position moves to this entry, and the hash covers it.
-    consuming func finish(in txn: inout WriteTransaction) throws(LMDBError) -> ApplyMemory {
+    mutating func finish(in txn: inout WriteTransaction) throws(LMDBError) -> ApplyMemory {
         var end = position
         end.advance(to: index, term: term, hash: hasher.finalize())
         try store.setPosition(end, in: &txn)
