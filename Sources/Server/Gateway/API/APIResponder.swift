@@ -124,12 +124,12 @@ package final class APIResponder: Responder {
         services.secrets.barrier(on: call.eventLoop).whenComplete { [self, call, exchange] passed in
             if case .failure(let error) = passed { return promise.succeed(with: finish(.failure(error), exchange)) }
             var (call, exchange) = (call, exchange)
-            call.secrets.isCurrent = true
             promise.succeed(with: answer(plan, &call, &exchange))
         }
         return .later(promise.futureResult)
     }
 
+    /// Behind the barrier, if one is needed.
     private func answer(_ plan: ReadPlan, _ call: inout Call, _ exchange: inout Exchange) -> Answer {
         do throws(APIError) {
             if let body = try services.authorizer.recall(plan, call, { plan.answer(at: call.now, services.secrets) }) {
@@ -139,6 +139,7 @@ package final class APIResponder: Responder {
         } catch {
             return finish(.failure(error), exchange)
         }
+        call.secrets.isCurrent = true
         // So that the new answer is remembered in place of the old one.
         call.question = plan.question
         return plan.question.withBody { perform($0, &call, &exchange) }

@@ -4,28 +4,95 @@ internal import Secrets
 internal import SecretStore
 
 /// One call of somebody who is known, or who brings a token, as an operation sees it.
+///
+/// A value that is one reference, and is copied when it is changed: each later step of a call keeps it, and a dozen references would be counted
+/// each time.
 struct Call: Sendable {
-    var principal: Principal
+    private var facts: Facts
+
+    /// - Parameter request: Signed by `principal`, unless that is nobody in particular.
+    init(
+        _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp, on eventLoop: any EventLoop,
+        _ services: Services
+    ) {
+        facts = Facts(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
+    }
+
+    var endpoint: Endpoint { facts.endpoint }
+    var requestID: RequestID { facts.requestID }
+    var services: Services { facts.services }
+    /// How old the answer may be, if the caller does not insist on the newest state.
+    var staleRead: StaleRead? { facts.staleRead }
+    /// Where it came from, and what it says of itself: for policies of callers other than the root.
+    var source: SocketAddress? { facts.source }
+    var userAgent: String? { facts.userAgent }
+
+    var principal: Principal {
+        get { facts.principal }
+        set { ownFacts().principal = newValue }
+    }
+
+    /// Those of the caller's account, with the time and the event loop of the call.
+    var secrets: AccountSecrets {
+        get { facts.secrets }
+        set { ownFacts().secrets = newValue }
+    }
+
+    /// What the call touches, once its input is read.
+    var resource: Resource {
+        get { facts.resource }
+        set { ownFacts().resource = newValue }
+    }
+
+    /// What was decided by about the secret that the call touches; nil where nobody had to look.
+    var protection: Protection? {
+        get { facts.protection }
+        set { ownFacts().protection = newValue }
+    }
+
+    /// When that was looked at: see ``Applier/accessIndex``.
+    var decisionIndex: UInt64 {
+        get { facts.decisionIndex }
+        set { ownFacts().decisionIndex = newValue }
+    }
+
+    /// The call word for word, for an operation that remembers its answers.
+    var question: Question? {
+        get { facts.question }
+        set { ownFacts().question = newValue }
+    }
+
+    /// The account of the caller.
+    var account: AccountID { facts.secrets.account }
+    /// The node's wall clock when the call came in.
+    var now: Timestamp { facts.secrets.now }
+    var millisecond: Int64 { now.millisecondsSince1970 }
+    /// Where the call runs, and where its later parts come back to.
+    var eventLoop: any EventLoop { facts.secrets.eventLoop }
+
+    @inline(never)
+    private mutating func ownFacts() -> Facts {
+        if !isKnownUniquelyReferenced(&facts) { facts = Facts(copying: facts) }
+        return facts
+    }
+}
+
+/// Sendable: only a ``Call`` that has it alone changes it.
+private final class Facts: @unchecked Sendable {
     let endpoint: Endpoint
     let requestID: RequestID
     let services: Services
-    /// Those of the caller's account, with the time and the event loop of the call.
-    var secrets: AccountSecrets
-    /// How old the answer may be, if the caller does not insist on the newest state.
     let staleRead: StaleRead?
-    /// Where it came from, and what it says of itself: for policies of callers other than the root.
     let source: SocketAddress?
     let userAgent: String?
-    /// What the call touches, once its input is read.
-    var resource = Resource.any
-    /// What was decided by about the secret that the call touches; nil where nobody had to look.
-    var protection: Protection?
-    /// When that was looked at: see ``Applier/accessIndex``.
-    var decisionIndex: UInt64 = 0
-    /// The call word for word, for an operation that remembers its answers.
-    var question: Question?
+    // No check of exclusive access at run time: they are only ever read or replaced whole.
+    @exclusivity(unchecked) var principal: Principal
+    @exclusivity(unchecked) var secrets: AccountSecrets
+    @exclusivity(unchecked) var resource = Resource.any
+    @exclusivity(unchecked) var protection: Protection?
+    @exclusivity(unchecked) var decisionIndex: UInt64 = 0
+    @exclusivity(unchecked) var question: Question?
 
-    /// - Parameter request: Signed by `principal`, unless that is nobody in particular.
     init(
         _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp, on eventLoop: any EventLoop,
         _ services: Services
@@ -42,11 +109,10 @@ struct Call: Sendable {
         if staleRead != nil { secrets.isCurrent = true }
     }
 
-    /// The account of the caller.
-    var account: AccountID { secrets.account }
-    /// The node's wall clock when the call came in.
-    var now: Timestamp { secrets.now }
-    var millisecond: Int64 { now.millisecondsSince1970 }
-    /// Where the call runs, and where its later parts come back to.
-    var eventLoop: any EventLoop { secrets.eventLoop }
+    init(copying other: Facts) {
+        (endpoint, requestID, services) = (other.endpoint, other.requestID, other.services)
+        (staleRead, source, userAgent) = (other.staleRead, other.source, other.userAgent)
+        (principal, secrets, resource) = (other.principal, other.secrets, other.resource)
+        (protection, decisionIndex, question) = (other.protection, other.decisionIndex, other.question)
+    }
 }
