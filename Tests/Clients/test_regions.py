@@ -72,6 +72,15 @@ def test_what_is_written_in_the_primary_is_read_in_the_replica(regions, home, aw
     assert [secret["Name"] for secret in found["SecretList"]] == [name]
 
 
+def test_the_primary_shows_when_a_replica_was_last_read(regions, home, away, name, value):
+    regions.replicated(name, value)
+    assert "LastAccessedDate" not in regions.status(name)
+    assert value_of(away, name) == value
+    day = wait_for(lambda: regions.status(name).get("LastAccessedDate"), ARRIVES_SECONDS, "the day of the read to arrive")
+    assert day == away.describe_secret(SecretId=name)["LastAccessedDate"]
+    assert regions.status(name)["Status"] == "InSync" and "LastAccessedDate" not in home.describe_secret(SecretId=name)
+
+
 def test_binary_and_long_values_arrive_as_they_are(regions, home, away, name):
     binary = bytes(range(256)) * 250
     home.create_secret(Name=name, SecretBinary=binary, AddReplicaRegions=[{"Region": AWAY}])
@@ -315,6 +324,9 @@ def test_a_region_of_the_last_release_is_understood(tmp_path, value):
         assert value_of(old, "ours") == value
         old.create_secret(Name="theirs", SecretString=value, AddReplicaRegions=[{"Region": HOME, "KmsKeyId": key}])
         wait_for(lambda: value_of(new, "theirs") == value, ARRIVES_SECONDS, "the replica to arrive")
+        # That read is not told to a release that would not understand it, and keeps nothing else from it.
+        new.put_secret_value(SecretId="ours", SecretString="newer")
+        wait_for(lambda: value_of(old, "ours") == "newer", ARRIVES_SECONDS, "the next value to arrive")
         kms.disable_key(KeyId=key)
         old.put_secret_value(SecretId="theirs", SecretString="newer")
         wait_for(lambda: "can't encrypt" in str(old.describe_secret(SecretId="theirs")), ARRIVES_SECONDS, "the replica to fail")

@@ -74,12 +74,12 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     for node in cluster.nodes:
         change_release(cluster, node, new, load)
         seen = status(new, node)
-        assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, "0.6.0"}
+        assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, "0.7.0"}
     assert "nothing to do" in upgrade(first, "--activate")
     load.goes_on()
     load.end()
     seen = status(new, last)
-    assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (5, ["0.6.0"] * 3)
+    assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (6, ["0.7.0"] * 3)
     hashes = {row["state_hash_index"]: row["state_hash"] for row in seen["nodes"]}
     assert all(hashes[row["state_hash_index"]] == row["state_hash"] for row in seen["nodes"])
 
@@ -90,7 +90,7 @@ def test_what_is_new_begins_by_itself_and_keeps_old_programs_out(cluster: Cluste
         assert node.stop() == 0
         node.binary = executable()
         node.start(same_port=True)
-    wait_for(lambda: status(executable(), cluster.nodes[0])["level"] == 5, START_SECONDS, "the level to rise", every=STATUS_SECONDS)
+    wait_for(lambda: status(executable(), cluster.nodes[0])["level"] == 6, START_SECONDS, "the level to rise", every=STATUS_SECONDS)
     late = Node(cluster.directory / "late", binary=old, port=free_ports(1)[0])
     token = cluster.ask(cluster.program.token)
     late.start(wait=False, options=["--join", cluster.nodes[0].peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})

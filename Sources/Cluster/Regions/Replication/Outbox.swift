@@ -18,6 +18,8 @@ struct Outbox: Sendable {
     private let home: HomeCluster
     private let region: String
     private let session: UInt64
+    /// Whether the region's release knows the news of a read. Else that is dropped.
+    private let takesReads: Bool
     private let log: (any ReplicatedLog)?
     private var accounts: AccountsOutbox
     /// Whether the last delivery was about accounts.
@@ -49,6 +51,7 @@ struct Outbox: Sendable {
         self.log = log
         session = start.number
         compares = level >= .sixth
+        takesReads = level >= .seventh
         accounts = AccountsOutbox(to: region, of: home)
         if let refusal = RegionRefusal(try await home.change(.changeHistory(of: region, to: start.history), through: log)) { throw refusal }
     }
@@ -90,19 +93,23 @@ struct Outbox: Sendable {
         var copies: [SecretCopy<SecretBytes>] = []
         batch.reserveCapacity(pending.count)
         copies.reserveCapacity(pending.count)
-        var unreadable: [(PendingDelivery, DeliveryResult)] = []
+        var unsent: [(PendingDelivery, DeliveryResult)] = []
         for delivery in pending {
+            guard takesReads || !delivery.copy.isAboutRead else {
+                unsent.append((delivery, .done))
+                continue
+            }
             do {
                 copies.append(try home.store.open(delivery))
                 batch.append(delivery)
             } catch is KeyFailure {
-                unreadable.append((delivery, .unreadable))
+                unsent.append((delivery, .unreadable))
             } catch {
                 postponed.add(delivery)
                 home.logger.error("a secret cannot be read for its replica", metadata: ["region": "\(region)", "error": "\(error)"])
             }
         }
-        try await record(unreadable)
+        try await record(unsent)
         return copies.isEmpty ? nil : Delivery(session: session, batch: copies.encode())
     }
 

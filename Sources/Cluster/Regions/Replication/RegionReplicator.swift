@@ -11,6 +11,8 @@ package struct RegionReplicator: LeaderTask {
     /// How often a region is asked whether it is there, and where its nodes are now.
     private static let greetingPause = Duration.seconds(15)
 
+    private typealias Levels = (ours: FeatureLevel, theirs: FeatureLevel)
+
     private let home: HomeCluster
     private let group: any EventLoopGroup
 
@@ -56,11 +58,13 @@ package struct RegionReplicator: LeaderTask {
         // It may have been paused a moment ago.
         guard try home.store.region(region.name)?.isPaused == false else { return }
         let caller = RegionCaller(home: home, region: region, group: group)
+        let ownLevel = try home.store.level()
         let (link, greeting) = try await caller.call()
+        let levels = (ours: ownLevel, theirs: greeting.level)
         try await note(greeting, of: region, on: log)
-        guard !greeting.isDialled else { return try await deliver(to: region, at: greeting.level, over: link, on: log, progress) }
+        guard !greeting.isDialled else { return try await deliver(to: region, at: levels, over: link, on: log, progress) }
         try await withThrowingTaskGroup { group in
-            group.addTask { try await deliver(to: region, at: greeting.level, over: link, on: log, progress) }
+            group.addTask { try await deliver(to: region, at: levels, over: link, on: log, progress) }
             group.addTask { try await fetch(from: region, at: greeting.level, over: try await caller.call().link) }
             // The end of one is the end of the other.
             defer { group.cancelAll() }
@@ -84,12 +88,12 @@ package struct RegionReplicator: LeaderTask {
         return !record.isPaused && record.admits(link.certificate)
     }
 
-    /// Delivers what waits, for as long as the node is welcome.
+    /// Delivers what waits, for as long as the node is welcome. A session goes by the levels of its beginning, so it ends when one of them rises.
     private func deliver(
-        to region: Region, at level: FeatureLevel, over link: RegionLink, on log: any ReplicatedLog, _ progress: RegionProgress
+        to region: Region, at levels: Levels, over link: RegionLink, on log: any ReplicatedLog, _ progress: RegionProgress
     ) async throws {
         let start = try await link.ask(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
-        var outbox = try await Outbox(start, to: region.name, at: level, of: home, through: log)
+        var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: home, through: log)
         var greetedAt = ContinuousClock.now
         while try isWelcome(link, of: region) {
             if let delivery = try await outbox.next() {
@@ -99,7 +103,10 @@ package struct RegionReplicator: LeaderTask {
             progress.succeeds()
             guard ContinuousClock.now - greetedAt > Self.greetingPause else { continue }
             guard let record = try home.store.region(region.name) else { return }
-            try await note(try await link.greet(telling: try home.introduction(to: record)), of: region, on: log)
+            let introduction = try home.introduction(to: record)
+            let greeting = try await link.greet(telling: introduction)
+            try await note(greeting, of: region, on: log)
+            guard (introduction.level, greeting.level) == levels else { return }
             greetedAt = .now
         }
     }

@@ -87,7 +87,7 @@ extension Transition {
         case (.region(.pair(let region, _, _)), _): note("RegionPaired", ["region": region.name])
         case (.region(.takeOver(let secret)), _): note("ReplicaTakenOver", on: store.scope.arn(account: mutation.account, secret))
         case (.region(.deliver(let region, _, let copies)), .deliveries(let results)):
-            for (copy, result) in zip(copies, results) {
+            for (copy, result) in zip(copies, results) where !copy.isAboutRead {
                 note("ReplicationReceived", on: store.scope.arn(account: copy.account, copy.secret), region: region, result)
             }
         case (.region(.accounts(.store(let part, let region, _))), .deliveries([.done])) where part.isLast:

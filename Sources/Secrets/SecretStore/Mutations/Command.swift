@@ -61,6 +61,7 @@ extension Command {
             .first
         case .migrate: .second
         case .changeIdentities: .fourth
+        case .region(.deliver(_, _, let copies)): copies.contains(where: \.isAboutRead) ? .seventh : .fifth
         case .backups, .pods, .region, .rotation, .function, .anchorTrail: .fifth
         case .changeKeys, .changeSecretKey, .seals, .accountReplica, .rekey: .sixth
         }

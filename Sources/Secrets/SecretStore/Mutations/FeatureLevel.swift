@@ -23,7 +23,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
     /// The releases that brought the levels, in their order.
-    private static let releases = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"]
+    private static let releases = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"]
 
     /// What the first release knows.
     package static let first = Self(rawValue: 0)
@@ -38,8 +38,10 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static let fifth = Self(rawValue: 4)
     /// Accounts have KMS keys of their own, and secrets have replicas in other accounts. The cluster's keys are rotated, and have several seals.
     package static let sixth = Self(rawValue: 5)
+    /// A primary knows when its replicas were last read.
+    package static let seventh = Self(rawValue: 6)
     /// The highest that this program knows.
-    package static let newest = sixth
+    package static let newest = seventh
 
     // MARK: Releases
 

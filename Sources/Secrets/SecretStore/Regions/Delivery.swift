@@ -18,6 +18,8 @@ struct DeliveryRow: Equatable {
         case detached(request: UInt64)
         /// The secret here is to follow the region's, which took over from it. Or it comes from a snapshot, and asks whether it still does.
         case wanted
+        /// The replica here was read on that day; the region has its primary. From ``FeatureLevel/seventh`` on.
+        case read(UTCDay)
     }
 
     /// Position in the log of the last change.
@@ -27,6 +29,9 @@ struct DeliveryRow: Equatable {
     var key: SecretKey
     var suffix: ARNSuffix
     var kind: Kind
+
+    /// ``since``, unless only the news of a read waits.
+    var changedSince: Timestamp? { if case .read = kind { nil } else { since } }
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 128)
@@ -45,6 +50,9 @@ struct DeliveryRow: Equatable {
         case .behind(let valuesThrough):
             writer.write(UInt8(5))
             writer.write(valuesThrough)
+        case .read(let day):
+            writer.write(UInt8(6))
+            writer.write(day)
         }
         return writer
     }
@@ -81,6 +89,7 @@ struct DeliveryRow: Equatable {
             case 3: kind = .detached(request: try reader.number())
             case 4: kind = .wanted
             case 5: kind = .behind(valuesThrough: try reader.number())
+            case 6: kind = .read(try reader.day())
             default: throw .unknownValue
             }
             return DeliveryRow(

@@ -17,6 +17,8 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         case detached(request: UInt64)
         /// The region is to have the secret again, whatever became of it there.
         case wanted
+        /// The replica was last read on that day. For a region at ``FeatureLevel/seventh`` or later.
+        case read(UTCDay)
     }
 
     /// A secret as its primary has it, and on what terms.
@@ -49,6 +51,9 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     package var account: AccountID
     package var secret: SecretReference
     package var change: Change
+
+    /// Whether it tells of a read. That is no change: it counts as no lag, and is no act on record.
+    package var isAboutRead: Bool { if case .read = change { true } else { false } }
 }
 
 extension SecretCopy: Equatable where Value: Equatable {}
@@ -90,6 +95,7 @@ extension SecretCopy {
             case .removed: .removed
             case .detached(let request): .detached(request: request)
             case .wanted: .wanted
+            case .read(let day): .read(day)
             }
         return SecretCopy<New>(account: account, secret: secret, change: change)
     }
@@ -104,6 +110,7 @@ private enum CopyTag: UInt8 {
     case removed = 3
     case detached = 4
     case wanted = 5
+    case read = 6
 }
 
 extension ByteWriter {
@@ -133,6 +140,9 @@ extension ByteWriter {
             write(CopyTag.detached.rawValue)
             write(request)
         case .wanted: write(CopyTag.wanted.rawValue)
+        case .read(let day):
+            write(CopyTag.read.rawValue)
+            write(day)
         }
     }
 
@@ -171,6 +181,7 @@ extension ByteReader {
         case .removed: change = .removed
         case .detached: change = .detached(request: try number())
         case .wanted: change = .wanted
+        case .read: change = .read(try day())
         }
         return SecretCopy(account: account, secret: secret, change: change)
     }

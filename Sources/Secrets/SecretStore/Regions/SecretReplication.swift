@@ -26,6 +26,8 @@ package enum SecretReplication: Equatable, Sendable {
         /// ``DeliveryRow/Kind/behind(valuesThrough:)``.
         var valuesThrough: UInt64?
         package var status: Status
+        /// The last day on which it was read, as its region has told. Only a primary keeps it.
+        package var lastAccessedDay: UTCDay?
         /// Since when a change waits to be delivered. Known to queries alone.
         package var waitsSince: Timestamp?
     }
@@ -122,8 +124,13 @@ extension SecretReplication {
     func encode(to writer: inout some ByteWriter) {
         switch self {
         case .primary(let replicas, let former):
-            writer.write(UInt8(1))
-            writer.write(list: replicas) { $0.write($1) }
+            // Releases before ``FeatureLevel/seventh`` know no days.
+            let hasDays = replicas.contains { $0.lastAccessedDay != nil }
+            writer.write(UInt8(hasDays ? 3 : 1))
+            writer.write(list: replicas) { writer, replica in
+                writer.write(replica)
+                if hasDays { writer.write(optional: replica.lastAccessedDay) { $0.write($1) } }
+            }
             writer.write(optional: former) { $0.write($1) }
         case .replica(let origin):
             writer.write(UInt8(0))
@@ -207,8 +214,12 @@ extension ByteReader {
     fileprivate mutating func replication() throws(DecodingFailure) -> SecretReplication {
         switch try number(UInt8.self) {
         case 0: return .replica(try origin())
-        case 1:
-            let replicas = try list(max: Limits.replicasPerSecretMax) { reader throws(DecodingFailure) in try reader.replica() }
+        case let tag where tag == 1 || tag == 3:
+            let replicas = try list(max: Limits.replicasPerSecretMax) { reader throws(DecodingFailure) in
+                var replica = try reader.replica()
+                if tag == 3, try reader.flag() { replica.lastAccessedDay = try reader.day() }
+                return replica
+            }
             return .primary(replicas, former: try optional { reader throws(DecodingFailure) in try reader.origin() })
         case 2: return .superseded(by: try replica(), promotion: try number())
         default: throw .unknownValue

@@ -18,8 +18,9 @@ extension SecretStore {
         try environment.read { txn in
             var (count, since): (Int, Timestamp?) = (0, nil)
             try forEachDelivery(to: region, in: txn) { _, row in
+                guard let changed = row.changedSince else { return .continue }
                 count += 1
-                since = min(since ?? row.since, row.since)
+                since = min(since ?? changed, changed)
                 return .continue
             }
             return (count, since)
@@ -184,6 +185,7 @@ extension SecretStore {
         case .removed: return whole(.removed)
         case .detached(let request): return whole(.detached(request: request))
         case .wanted: return whole(.wanted)
+        case .read(let day): return whole(.read(day))
         case .changed, .behind:
             guard let record = try record(row.key, in: txn, opening: &opened), record.number == number,
                 let replication = try replication(of: number, in: txn, opening: &opened),
@@ -277,7 +279,7 @@ extension SecretCopy<EncryptedValue>.Change {
             let siblings = content.siblings.reduce(0) { $0 + $1.region.utf8.count + ($1.kmsKeyID?.utf8.count ?? 0) + 4 }
             return tags + texts + siblings + content.versions.reduce(0) { $0 + $1.byteCount }
         case .values(let versions): return versions.reduce(0) { $0 + $1.byteCount }
-        case .removed, .detached, .wanted: return 0
+        case .removed, .detached, .wanted, .read: return 0
         }
     }
 }

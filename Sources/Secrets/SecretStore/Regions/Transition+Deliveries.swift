@@ -42,6 +42,9 @@ extension Transition {
         case .wanted:
             guard let found, found.suffix == copy.secret.suffix, replication != nil else { return noSuchReplica }
             return try sendAgain(found, replication, to: region, in: &txn)
+        case .read(let day):
+            guard let found, found.suffix == copy.secret.suffix, let replication else { break }
+            try noteRead(of: found, replication, in: region, on: day, in: &txn)
         }
         return .done
     }

@@ -135,7 +135,7 @@ extension Transition {
     ) throws {
         let known = try store.deliveryRow(to: replica.region, number, in: txn)
         let kind = valuesThrough(of: replica, waiting: known).map { DeliveryRow.Kind.behind(valuesThrough: $0) } ?? .changed
-        let row = DeliveryRow(position: index, since: known?.since ?? mutation.at, key: key, suffix: suffix, kind: kind)
+        let row = DeliveryRow(position: index, since: known?.changedSince ?? mutation.at, key: key, suffix: suffix, kind: kind)
         try save(row, to: replica.region, of: number, in: &txn)
     }
 
@@ -157,7 +157,7 @@ extension Transition {
     mutating func tell(
         _ region: String, _ kind: DeliveryRow.Kind, of number: UInt64, _ key: SecretKey, _ suffix: ARNSuffix, in txn: inout WriteTransaction
     ) throws {
-        let since = try store.deliveryRow(to: region, number, in: txn)?.since ?? mutation.at
+        let since = try store.deliveryRow(to: region, number, in: txn)?.changedSince ?? mutation.at
         try save(DeliveryRow(position: index, since: since, key: key, suffix: suffix, kind: kind), to: region, of: number, in: &txn)
     }
 

@@ -25,7 +25,7 @@ extension Transition {
     private mutating func settle(_ settlement: Settlement, region: String, in txn: inout WriteTransaction) throws {
         guard let known = try store.deliveryRow(to: region, settlement.number, in: txn) else { return }
         let isOver = settlement.result == .done ? settlement.isWhole : settlement.result != .incomplete && !settlement.result.isPassing
-        if isOver || settlement.result.isPassing, mutation.origin != nil {
+        if isOver || settlement.result.isPassing, mutation.origin != nil, known.changedSince != nil {
             let secret = store.scope.arn(account: known.key.account, SecretReference(name: known.key.name, suffix: known.suffix))
             note("ReplicationSent", on: secret, region: region, settlement.result)
             // It stays, for it may be the last copy: it was promoted after the snapshot, or the primary's region is restored too.

@@ -78,6 +78,7 @@ extension Transition {
             record.versions[index].lastAccessedDay = day.later(than: days.1)
             guard (record.lastAccessedDay, record.versions[index].lastAccessedDay) != days else { continue }
             try save(&record, replacing: place, in: &txn)
+            if record.lastAccessedDay != days.0 { try tellPrimary(ofReadOf: record, on: day, in: &txn) }
         }
         return .done
     }

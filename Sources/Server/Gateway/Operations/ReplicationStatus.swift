@@ -27,6 +27,7 @@ struct ReplicationStatus: Sendable {
             json.member("KmsKeyId", replica.kmsKeyID ?? DefaultKey.alias)
             json.member("Status", status)
             if let message { json.member("StatusMessage", message) }
+            if let day = replica.lastAccessedDay { json.member("LastAccessedDate", day) }
             json.endObject()
         }
         json.endArray()

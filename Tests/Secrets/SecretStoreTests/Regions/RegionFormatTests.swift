@@ -117,6 +117,26 @@ struct RegionFormatTests {
             Self.mark([record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() } + rows.map { $0.encode() }) == "6660286c35a6")
     }
 
+    @Test("and so does the day on which a replica was read: on its way, while it waits, and at the primary")
+    func reads() throws {
+        let (day, dayBytes): (UTCDay, [UInt8]) = (UTCDay(daysSince1970: 0x5001), [0, 0, 0x50, 1])
+        let mutation = CodecTests.mutation(.region(.deliver(from: "r", session: 8, [Self.copy(.read(day))])))
+        #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
+        #expect(Array(mutation.encode().suffix(5)) == [6] + dayBytes)
+
+        let (key, suffix) = (SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name), SecretReference.of("n").suffix)
+        let waiting = DeliveryRow(position: 1, since: StoreFixture.start, key: key, suffix: suffix, kind: .read(day))
+        #expect(try DeliveryRow(decoding: waiting.encode().span.bytes) == waiting)
+        #expect(Array(waiting.encode().suffix(5)) == [6] + dayBytes)
+
+        let replicas = [nil, day].map { SecretReplication.Replica(region: "r", claim: .none, request: 6, status: .inSync, lastAccessedDay: $0) }
+        let row = ReplicationRow(key: key, suffix: suffix, replication: .primary(replicas, former: nil))
+        #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
+        let replica: [UInt8] = [1, 114, 0, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 1]
+        let expected: [[UInt8]] = [[3, 2], replica, [0], replica, [1], dayBytes, [0]]
+        #expect(row.encode().suffix(37).elementsEqual(expected.joined()))
+    }
+
     @Test("what no record can have is refused when it arrives", arguments: 0..<3)
     func twice(how: Int) {
         let (a, b) = (Self.versions[0], Self.versions[1])

@@ -1,0 +1,88 @@
+import Testing
+
+@testable import SecretStore
+
+@Suite("A primary knows when its replicas were last read")
+struct ReplicaReadTests {
+    let home: Place
+    let away: Place
+    let today = StoreFixture.start.day
+    let tomorrow = StoreFixture.start.adding(days: 1).day
+
+    init() throws {
+        (home, away) = (try Place("eu-north-1"), try Place("us-east-1"))
+        try home.pair(with: away)
+        try home.create("s", "one", replicas: ReplicaRequest([.init(region: away.region)]))
+        try Delivery.all(from: home, to: away)
+    }
+
+    private func read(in place: Place, on day: UTCDay, version: String = "v1") throws {
+        try place.fixture.apply(.recordAccess([AccessMark(secret: .of("s"), version: VersionID(version))], day: day))
+    }
+
+    private var days: [UTCDay?] { get throws { try home.replication("s")?.replicas.map(\.lastAccessedDay) ?? [] } }
+
+    @Test("the day comes once, stays over changes, and is neither a read of the primary nor a change of it")
+    func told() throws {
+        let before = try #require(try home.fixture.record("s"))
+        try read(in: away, on: today)
+        #expect(try days == [nil])
+        #expect(try Delivery.all(from: away, to: home) == 1)
+        #expect(try days == [today])
+        let after = try #require(try home.fixture.record("s"))
+        #expect(after.lastAccessedDay == nil && after.changedAt == before.changedAt)
+        #expect(try Delivery.all(from: home, to: away) == 0)
+
+        _ = try home.fixture.put("s", "v2", value: "two")
+        try Delivery.all(from: home, to: away)
+        try read(in: away, on: today, version: "v2")
+        #expect(try Delivery.all(from: away, to: home) == 0 && days == [today])
+        try read(in: away, on: tomorrow, version: "v2")
+        #expect(try Delivery.all(from: away, to: home) == 1 && days == [tomorrow])
+    }
+
+    @Test("a read of the primary is told to nobody")
+    func primary() throws {
+        try read(in: home, on: today)
+        #expect(try Delivery.all(from: home, to: away) == 0 && days == [nil])
+    }
+
+    @Test("it is no lag, also not of a promotion that comes later")
+    func noLag() throws {
+        try read(in: away, on: today)
+        #expect(try away.store.backlog(of: home.region) == (0, nil))
+        let later = StoreFixture.start.adding(days: 3)
+        try away.fixture.apply(.region(.takeOver(.of("s"))), at: later)
+        #expect(try away.store.backlog(of: home.region) == (1, later))
+    }
+
+    @Test("it does not take the place of a question that waits")
+    func question() throws {
+        try away.apply(.takeOver(.of("s")))
+        try Delivery.all(from: away, to: home)
+        try home.apply(.rejoin(region: away.region))
+        try read(in: home, on: today)
+        #expect(try home.store.pendingDeliveries(to: away.region, after: 0).map(\.copy.change) == [.wanted])
+    }
+
+    @Test("a region speaks only for its own replica, and of that very secret")
+    func strangers() throws {
+        let third = try Place("ap-south-1")
+        try home.pair(with: third)
+        for (sender, suffix) in [(third, "AbC123"), (away, "XyZ789")] {
+            let news = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s", suffix: suffix), change: .read(today))
+            let session = try Delivery(from: sender, to: home).session
+            #expect(try home.apply(.deliver(from: sender.region, session: session, [news])) == .deliveries([.done]))
+        }
+        #expect(try days == [nil])
+    }
+
+    @Test("nothing of it is written or proposed while a node of the release before may meet it")
+    func level() throws {
+        away.fixture.level = .sixth
+        try read(in: away, on: today)
+        #expect(try away.fixture.rowCount("deliveries") == 0)
+        let news = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(today))
+        #expect(Command.region(.deliver(from: away.region, session: 1, [news])).level == .seventh)
+    }
+}
