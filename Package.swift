@@ -74,6 +74,13 @@ let package = Package(
             .target(name: "Secrets", dependencies: ["AuditTrail", "SecretStore", "Requests", "ByteCodec", "Keyring", "OpenSSL", nioCore, logging], swiftSettings: strict),
         ]),
 
+        // Rights: who calls, and who may do what.
+        folder("Sources/Rights", [
+            .target(name: "Access", dependencies: ["ByteCodec", "JSON", "OpenSSL"], swiftSettings: strict),
+            .target(name: "Policies", dependencies: ["JSON"], swiftSettings: strict),
+            .target(name: "Identities", dependencies: ["Policies"], swiftSettings: strict),
+        ]),
+
         // Cluster: one node among others.
         folder("Sources/Cluster", [
             .target(name: "PeerLinks", dependencies: ["Raft", "ByteCodec", "OpenSSL", "Telemetry", nioCore, nioPosix, nioTLS, logging], swiftSettings: strict),
@@ -98,9 +105,6 @@ let package = Package(
 
         // Server: what clients and operators meet.
         folder("Sources/Server", [
-            .target(name: "Access", dependencies: ["ByteCodec", "JSON", "OpenSSL"], swiftSettings: strict),
-            .target(name: "Policies", dependencies: ["JSON"], swiftSettings: strict),
-            .target(name: "Identities", dependencies: ["Policies"], swiftSettings: strict),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             .target(
                 name: "Gateway",
@@ -164,6 +168,12 @@ let package = Package(
             .testTarget(name: "SecretStoreTests", dependencies: ["AuditTrail", nioCore, nioPosix, "SecretStore", "ByteCodec", "MemoryLog", "Raft", "Requests", "LMDB", "Keyring", "OpenSSL", "Threads", "Files", logging], swiftSettings: strict),
         ]),
 
+        folder("Tests/Rights", [
+            .testTarget(name: "AccessTests", dependencies: ["Access", "ByteCodec", "COpenSSL", "IdentityProvider", "JSON", "OpenSSL"], swiftSettings: strict),
+            .testTarget(name: "PoliciesTests", dependencies: ["Policies"], swiftSettings: strict),
+            .testTarget(name: "IdentitiesTests", dependencies: ["Identities", "Policies"], swiftSettings: strict),
+        ]),
+
         folder("Tests/Cluster", [
             .testTarget(
                 name: "PeerLinksTests", dependencies: ["PeerLinks", "ByteCodec", "Raft", "OpenSSL", nioCore, nioPosix, nioTLS, logging], swiftSettings: strict),
@@ -181,9 +191,6 @@ let package = Package(
         ]),
 
         folder("Tests/Server", [
-            .testTarget(name: "AccessTests", dependencies: ["Access", "ByteCodec", "COpenSSL", "IdentityProvider", "JSON", "OpenSSL"], swiftSettings: strict),
-            .testTarget(name: "PoliciesTests", dependencies: ["Policies"], swiftSettings: strict),
-            .testTarget(name: "IdentitiesTests", dependencies: ["Identities", "Policies"], swiftSettings: strict),
             .testTarget(
                 name: "GatewayTests",
                 dependencies: ["Gateway", "Secrets", "SecretStore", "Requests", "MemoryLog", "LMDB", "Access", "Identities", "IdentityProvider", "Policies", "JSON", "Keyring", "OpenSSL", "Telemetry", nioCore, nioPosix, nioEmbedded, nioTLS, logging],
