@@ -10,6 +10,8 @@ package import SecretStore
 package struct HomeCluster: Sendable {
     let secrets: ClusterSecrets
     let clock: @Sendable () -> Timestamp
+    /// Where its changes go.
+    private var log: any ReplicatedLog
     private let shownCredential: @Sendable () async throws -> Credential
 
     var store: SecretStore { secrets.store }
@@ -20,7 +22,15 @@ package struct HomeCluster: Sendable {
     {
         self.secrets = secrets
         self.clock = clock
+        log = secrets.log
         shownCredential = credential
+    }
+
+    /// The same for a leader's task, whose log takes nothing once the leadership is over.
+    func through(_ log: any ReplicatedLog) -> HomeCluster {
+        var home = self
+        home.log = log
+        return home
     }
 
     func credential() async throws -> Credential { try await shownCredential() }
@@ -53,28 +63,24 @@ package struct HomeCluster: Sendable {
     func introduction(to region: RegionRecord) throws -> Introduction { Introduction(members: try members(for: region), level: try store.level()) }
 
     /// Takes what a region tells of its nodes.
-    func note(_ members: RegionMembers, of region: RegionRecord, through log: (any ReplicatedLog)? = nil) async throws {
+    func note(_ members: RegionMembers, of region: RegionRecord) async throws {
         guard members.isNewer(than: region.members) else { return }
-        _ = try await change(.setMembers(members, region: region.region.name), through: log)
+        _ = try await change(.setMembers(members, region: region.region.name))
     }
 
-    /// Puts a change through the cluster's log, or through that of a leader's task.
+    /// Puts a change through the log.
     ///
     /// - Parameter account: That of the secret, if the change is one of a secret.
-    func propose(
-        _ command: RegionCommand, in account: AccountID = .nobody, through log: (any ReplicatedLog)? = nil
-    ) async throws(ProposalFailure) -> Outcome {
+    func propose(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
         let mutation = Mutation(account: account, at: clock(), keyTerm: store.keyring.currentTerm, command: .region(command))
         return try await withCheckedContinuation { continuation in
-            (log ?? secrets.log).propose(mutation) { continuation.resume(returning: $0) }
+            log.propose(mutation) { continuation.resume(returning: $0) }
         }.get()
     }
 
     /// The same; returns when queries here see the change.
-    func change(
-        _ command: RegionCommand, in account: AccountID = .nobody, through log: (any ReplicatedLog)? = nil
-    ) async throws(ProposalFailure) -> Outcome {
-        let outcome = try await propose(command, in: account, through: log)
+    func change(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
+        let outcome = try await propose(command, in: account)
         await becomeVisible()
         return outcome
     }

@@ -32,6 +32,14 @@ package final class MemoryLog: ReplicatedLog {
         }
     }
 
+    /// As a leader does when all nodes know the level.
+    package func raise(to level: FeatureLevel) {
+        lastIndex.withLock { index in
+            index += 1
+            applier.enqueue(Applier.Entry(index: index, term: 0, content: .membership([], level), byteCount: 0))
+        }
+    }
+
     package func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) { completion(.success(())) }
     package var isReadableNow: Bool { true }
 

@@ -1,4 +1,5 @@
 import Keyring
+import MemoryLog
 import OpenSSL
 import struct Raft.NodeID
 import SecretStore
@@ -58,6 +59,42 @@ struct ReplicationTests {
             try await replicate(secret, from: there, to: here)
             await eventually("the value is here") { try here.read(secret) == "from there" }
             await eventually("nothing waits") { try there.store.backlog(of: here.name).count == 0 }
+        }
+    }
+
+    @Test("what a leader fetches goes through the log of its leadership, which refuses it when that is over")
+    func fetchedAsLeader() async throws {
+        try await withPair(canBeDialled: false) { here, there in
+            try await there.write("from there", to: secret)
+            try await replicate(secret, from: there, to: here)
+            await eventually("the value is here") { try here.read(secret) == "from there" }
+            #expect(here.leaderLog.commands.contains(.region(.beginSession(from: there.name))))
+            #expect(here.leaderLog.commands.contains { if case .region(.deliver) = $0 { true } else { false } })
+        }
+    }
+
+    @Test("a read of a replica is told to a region that knows of such news, and to no other", arguments: [true, false])
+    func reads(canBeDialled: Bool) async throws {
+        try await withPair(canBeDialled: canBeDialled) { here, there in
+            try await here.write("first", to: secret)
+            try await replicate(secret, from: here, to: there)
+            await eventually("the value is there") { try there.record(secret) != nil }
+            var day = TestRegion.now.day
+            /// What the primary knows once the news of a read on the next day waits no more.
+            func told() async throws -> UTCDay? {
+                day = day.start.adding(days: 1).day
+                try await there.noteRead(of: secret, on: day)
+                await eventually("nothing waits") { try there.store.pendingDeliveries(to: here.name, after: 0).isEmpty }
+                await here.home.becomeVisible()
+                return try here.record(secret)?.replication?.replicas.first?.lastAccessedDay
+            }
+            #expect(try await told() == nil)
+
+            // The links stay, and hear of it with the next greeting.
+            for region in [here, there] { region.log.raise(to: .seventh) }
+            var known: UTCDay?
+            for _ in 0..<300 where known == nil { known = try await told() }
+            #expect(known == day)
         }
     }
 

@@ -20,7 +20,6 @@ struct Outbox: Sendable {
     private let session: UInt64
     /// Whether the region's release knows the news of a read. Else that is dropped.
     private let takesReads: Bool
-    private let log: (any ReplicatedLog)?
     private var accounts: AccountsOutbox
     /// Whether the last delivery was about accounts.
     private var wasAccounts = false
@@ -41,19 +40,15 @@ struct Outbox: Sendable {
 
     /// Notes in this cluster's state by what the region remembers. Who sends after that has read all that was sent, and settled, in earlier sessions.
     ///
-    /// - Parameters:
-    ///   - level: That of the region.
-    ///   - log: That of a leader's task; nil for the cluster's own.
-    init(_ start: SessionStart, to region: String, at level: FeatureLevel, of home: HomeCluster, through log: (any ReplicatedLog)? = nil) async throws
-    {
+    /// - Parameter level: That of the region.
+    init(_ start: SessionStart, to region: String, at level: FeatureLevel, of home: HomeCluster) async throws {
         self.home = home
         self.region = region
-        self.log = log
         session = start.number
         compares = level >= .sixth
         takesReads = level >= .seventh
         accounts = AccountsOutbox(to: region, of: home)
-        if let refusal = RegionRefusal(try await home.change(.changeHistory(of: region, to: start.history), through: log)) { throw refusal }
+        if let refusal = RegionRefusal(try await home.change(.changeHistory(of: region, to: start.history))) { throw refusal }
     }
 
     /// The next batch, with open values; nil when nothing waits. Rests before each round: what changes meanwhile goes together, and
@@ -142,6 +137,6 @@ struct Outbox: Sendable {
         for (delivery, result) in settled { if result.isPassing { postponed.add(delivery) } else { postponed.remove(delivery) } }
         let level = try home.store.level()
         let settlements = settled.map { Settlement($0, $1.known(at: level)) }
-        if let refusal = RegionRefusal(try await home.propose(.settle(region: region, settlements), through: log)) { throw refusal }
+        if let refusal = RegionRefusal(try await home.propose(.settle(region: region, settlements))) { throw refusal }
     }
 }

@@ -8,12 +8,12 @@ package import SecretStore
 package struct RegionReplicator: LeaderTask {
     /// Between two looks for regions.
     private static let regionsPause = Duration.seconds(1)
-    /// How often a region is asked whether it is there, and where its nodes are now.
-    private static let greetingPause = Duration.seconds(15)
 
     private typealias Levels = (ours: FeatureLevel, theirs: FeatureLevel)
 
-    private let home: HomeCluster
+    /// How often a region is asked whether it is there, and where its nodes are now.
+    var greetingPause = Duration.seconds(15)
+    private var home: HomeCluster
     private let group: any EventLoopGroup
 
     package init(_ home: HomeCluster, group: any EventLoopGroup) {
@@ -22,11 +22,17 @@ package struct RegionReplicator: LeaderTask {
     }
 
     package func run(on log: any ReplicatedLog, rest: @escaping @Sendable (Duration) async -> Void) async {
+        var leader = self
+        leader.home = home.through(log)
+        await leader.serveRegions(rest: rest)
+    }
+
+    private func serveRegions(rest: @Sendable (Duration) async -> Void) async {
         while !Task.isCancelled {
             do {
                 let regions = try regions()
                 await withDiscardingTaskGroup { group in
-                    for region in regions { group.addTask { await serve(region, on: log) } }
+                    for region in regions { group.addTask { await serve(region) } }
                     // Until one is paired, removed, or has other addresses.
                     repeat { await rest(Self.regionsPause) } while !Task.isCancelled && (try? self.regions()) == regions
                     group.cancelAll()
@@ -42,29 +48,29 @@ package struct RegionReplicator: LeaderTask {
     private func regions() throws -> [Region] { try home.store.regions().filter { !$0.isPaused && !$0.region.endpoints.isEmpty }.map(\.region) }
 
     /// Works with a region, again and again, until the task is cancelled.
-    private func serve(_ region: Region, on log: any ReplicatedLog) async {
+    private func serve(_ region: Region) async {
         var backoff = Backoff(from: .milliseconds(100), to: .seconds(5))
         var random = SecureRandom.Generator()
         let progress = RegionProgress(region.name, logger: home.logger)
         while !Task.isCancelled {
-            do { try await work(with: region, on: log, progress) } catch { if !Task.isCancelled { progress.fails(RegionFault(error)) } }
+            do { try await work(with: region, progress) } catch { if !Task.isCancelled { progress.fails(RegionFault(error)) } }
             if progress.takeSuccess() { backoff.reset() }
             // Cancelled, it ends at once.
             try? await Task.sleep(for: .nanoseconds(backoff.delay(using: &random).nanoseconds))
         }
     }
 
-    private func work(with region: Region, on log: any ReplicatedLog, _ progress: RegionProgress) async throws {
+    private func work(with region: Region, _ progress: RegionProgress) async throws {
         // It may have been paused a moment ago.
         guard try home.store.region(region.name)?.isPaused == false else { return }
         let caller = RegionCaller(home: home, region: region, group: group)
         let ownLevel = try home.store.level()
         let (link, greeting) = try await caller.call()
         let levels = (ours: ownLevel, theirs: greeting.level)
-        try await note(greeting, of: region, on: log)
-        guard !greeting.isDialled else { return try await deliver(to: region, at: levels, over: link, on: log, progress) }
+        try await note(greeting, of: region)
+        guard !greeting.isDialled else { return try await deliver(to: region, at: levels, over: link, progress) }
         try await withThrowingTaskGroup { group in
-            group.addTask { try await deliver(to: region, at: levels, over: link, on: log, progress) }
+            group.addTask { try await deliver(to: region, at: levels, over: link, progress) }
             group.addTask { try await fetch(from: region, at: greeting.level, over: try await caller.call().link) }
             // The end of one is the end of the other.
             defer { group.cancelAll() }
@@ -73,13 +79,13 @@ package struct RegionReplicator: LeaderTask {
     }
 
     /// Its nodes come and go. When the addresses have changed, the work begins anew with them.
-    private func note(_ greeting: Greeting, of region: Region, on log: any ReplicatedLog) async throws {
+    private func note(_ greeting: Greeting, of region: Region) async throws {
         guard let known = try home.store.region(region.name) else { return }
-        try await home.note(greeting.members, of: known, through: log)
+        try await home.note(greeting.members, of: known)
         guard !greeting.endpoints.isEmpty else { return }
         let endpoints = greeting.endpoints.merged(with: known.given.theirs)
         guard endpoints != known.region.endpoints else { return }
-        _ = try await home.change(.setEndpoints(endpoints, region: region.name), through: log)
+        _ = try await home.change(.setEndpoints(endpoints, region: region.name))
     }
 
     /// Whether the region is paired, and not paused, and the node on the link is one of its own.
@@ -89,11 +95,9 @@ package struct RegionReplicator: LeaderTask {
     }
 
     /// Delivers what waits, for as long as the node is welcome. A session goes by the levels of its beginning, so it ends when one of them rises.
-    private func deliver(
-        to region: Region, at levels: Levels, over link: RegionLink, on log: any ReplicatedLog, _ progress: RegionProgress
-    ) async throws {
+    private func deliver(to region: Region, at levels: Levels, over link: RegionLink, _ progress: RegionProgress) async throws {
         let start = try await link.ask(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
-        var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: home, through: log)
+        var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: home)
         var greetedAt = ContinuousClock.now
         while try isWelcome(link, of: region) {
             if let delivery = try await outbox.next() {
@@ -101,11 +105,11 @@ package struct RegionReplicator: LeaderTask {
                 try await outbox.settle(answer)
             }
             progress.succeeds()
-            guard ContinuousClock.now - greetedAt > Self.greetingPause else { continue }
+            guard ContinuousClock.now - greetedAt > greetingPause else { continue }
             guard let record = try home.store.region(region.name) else { return }
             let introduction = try home.introduction(to: record)
             let greeting = try await link.greet(telling: introduction)
-            try await note(greeting, of: region, on: log)
+            try await note(greeting, of: region)
             guard (introduction.level, greeting.level) == levels else { return }
             greetedAt = .now
         }

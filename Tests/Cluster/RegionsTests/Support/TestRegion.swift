@@ -8,8 +8,10 @@ import NIOCore
 import NIOPosix
 import OpenSSL
 import PeerLinks
+import Requests
 import SecretStore
 import Secrets
+import Synchronization
 import Testing
 import struct Raft.Message
 import struct Raft.NodeID
@@ -22,6 +24,7 @@ final class TestRegion: Sendable {
 
     let name: String
     let log: MemoryLog
+    let leaderLog: WatchedLog
     let secrets: ClusterSecrets
     let home: HomeCluster
     /// Where its node listens for nodes.
@@ -45,6 +48,7 @@ final class TestRegion: Sendable {
         let keyring = Keyring.forTesting(clusterID: Keyring.randomIdentifier())
         let store = try SecretStore(environment: try Environment(environment), keyring: keyring, scope: ARNScope(region: name))
         log = MemoryLog(stateMachine: store, appliedIndex: 0, logger: quiet) { preconditionFailure($0) }
+        leaderLog = WatchedLog(log)
         let applier = log.applier
         let recorder = AccessRecorder(log: log, keyTerm: keyring.currentTerm, clock: { Self.now }) { applier.whenEverythingIsVisible($0) }
         secrets = ClusterSecrets(store: store, log: log, applier: applier, accessRecorder: recorder, logger: quiet)
@@ -96,7 +100,9 @@ final class TestRegion: Sendable {
 
     /// Does the work of the leader until the task is cancelled.
     func lead() async {
-        await RegionReplicator(home, group: MultiThreadedEventLoopGroup.singleton).run(on: log) { try? await Task.sleep(for: $0) }
+        var replicator = RegionReplicator(home, group: MultiThreadedEventLoopGroup.singleton)
+        replicator.greetingPause = .milliseconds(500)
+        await replicator.run(on: leaderLog) { try? await Task.sleep(for: $0) }
     }
 
     // MARK: Secrets
@@ -126,6 +132,16 @@ final class TestRegion: Sendable {
         }
     }
 
+    /// As if somebody had read the value on that day.
+    func noteRead(of secret: SecretReference, on day: UTCDay) async throws {
+        let version = try #require(try record(secret)?.version(labelled: .current))
+        try await propose(.recordAccess([AccessMark(secret: secret, version: version.id)], day: day))
+    }
+
+    func record(_ secret: SecretReference) throws -> SecretRecord? {
+        try store.record(at: SecretAddress(key: SecretKey(account: try #require(Self.account), name: secret.name)))
+    }
+
     /// The value of today; nil for a secret that is not there.
     func read(_ secret: SecretReference) throws -> String? {
         let account = secrets.account(try #require(Self.account), at: Self.now, on: loop)
@@ -133,6 +149,24 @@ final class TestRegion: Sendable {
         guard case .success(let stored) = try store.value(at: address, VersionSelector()) else { return nil }
         return try account.open(stored).bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     }
+}
+
+/// Keeps the commands that go through it.
+final class WatchedLog: ReplicatedLog {
+    private let log: MemoryLog
+    private let seen = Mutex<[Command]>([])
+
+    init(_ log: MemoryLog) { self.log = log }
+
+    var commands: [Command] { seen.withLock { $0 } }
+    var isReadableNow: Bool { log.isReadableNow }
+
+    func propose(_ mutation: Mutation, completion: @escaping @Sendable (Result<Outcome, ProposalFailure>) -> Void) {
+        seen.withLock { $0.append(mutation.command) }
+        log.propose(mutation, completion: completion)
+    }
+
+    func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) { log.readBarrier(completion: completion) }
 }
 
 /// A cluster of one node has nobody to talk to.
