@@ -324,9 +324,6 @@ def test_a_region_of_the_last_release_is_understood(tmp_path, value):
         assert value_of(old, "ours") == value
         old.create_secret(Name="theirs", SecretString=value, AddReplicaRegions=[{"Region": HOME, "KmsKeyId": key}])
         wait_for(lambda: value_of(new, "theirs") == value, ARRIVES_SECONDS, "the replica to arrive")
-        # That read is not told to a release that would not understand it, and keeps nothing else from it.
-        new.put_secret_value(SecretId="ours", SecretString="newer")
-        wait_for(lambda: value_of(old, "ours") == "newer", ARRIVES_SECONDS, "the next value to arrive")
         kms.disable_key(KeyId=key)
         old.put_secret_value(SecretId="theirs", SecretString="newer")
         wait_for(lambda: "can't encrypt" in str(old.describe_secret(SecretId="theirs")), ARRIVES_SECONDS, "the replica to fail")

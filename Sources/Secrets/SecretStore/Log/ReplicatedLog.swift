@@ -185,7 +185,8 @@ extension Command {
 
     var changesResourcePolicy: Bool {
         switch self {
-        case .putResourcePolicy, .deleteResourcePolicy, .region(.deliver): true
+        case .putResourcePolicy, .deleteResourcePolicy: true
+        case .region(.deliver(_, _, let copies)): !copies.allSatisfy(\.isAboutRead)
         default: false
         }
     }
@@ -194,9 +195,9 @@ extension Command {
     var changesAccess: Bool {
         switch self {
         case .tagResource, .untagResource, .putResourcePolicy, .deleteResourcePolicy, .createAccount, .putAccessKey, .changeIdentities,
-            .region(.deliver),
             .region(.promote), .region(.takeOver), .region(.accounts(.store)):
             true
+        case .region(.deliver): changesResourcePolicy
         case .changeKeys, .changeSecretKey: true
         // A copy may bring another type.
         case .accountReplica: true

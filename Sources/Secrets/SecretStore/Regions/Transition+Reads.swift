@@ -17,7 +17,7 @@ extension Transition {
         of record: SecretRecord, _ replication: SecretReplication, in region: String, on day: UTCDay, in txn: inout WriteTransaction
     ) throws {
         guard case .primary(var replicas, let former) = replication, let place = replicas.firstIndex(where: { $0.region == region }) else { return }
-        replicas[place].lastAccessedDay = day
+        replicas[place].lastAccessedDay = day.later(than: replicas[place].lastAccessedDay)
         try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)
     }
 }

@@ -86,5 +86,5 @@ extension Transition {
 
 extension UTCDay {
     /// The later one of two days.
-    fileprivate func later(than other: UTCDay?) -> UTCDay { other.map { Swift.max($0, self) } ?? self }
+    func later(than other: UTCDay?) -> UTCDay { other.map { Swift.max($0, self) } ?? self }
 }

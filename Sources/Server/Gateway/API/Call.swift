@@ -5,8 +5,7 @@ internal import SecretStore
 
 /// One call of somebody who is known, or who brings a token, as an operation sees it.
 ///
-/// A value that is one reference, and is copied when it is changed: each later step of a call keeps it, and a dozen references would be counted
-/// each time.
+/// Copy-on-write: each later step captures the call, and one reference is cheaper to count than a dozen.
 struct Call: Sendable {
     private var facts: Facts
 

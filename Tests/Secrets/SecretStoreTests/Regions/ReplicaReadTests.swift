@@ -1,3 +1,4 @@
+import Raft
 import Testing
 
 @testable import SecretStore
@@ -63,6 +64,23 @@ struct ReplicaReadTests {
         try home.apply(.rejoin(region: away.region))
         try read(in: home, on: today)
         #expect(try home.store.pendingDeliveries(to: away.region, after: 0).map(\.copy.change) == [.wanted])
+    }
+
+    @Test("it is no act on record in either region, and changes nobody's rights")
+    func noAct() throws {
+        func leavesRecord(_ command: RegionCommand, in place: Place) throws -> Bool {
+            var mutation = Mutation(account: .nobody, at: StoreFixture.start, keyTerm: 1, command: .region(command))
+            mutation.origin = Origin(node: NodeID(1), recordCount: 0, call: nil)
+            _ = try place.fixture.apply(mutation)
+            return try !place.store.auditDebts(of: NodeID(1), limit: 1).isEmpty
+        }
+        try read(in: away, on: today)
+        var delivery = try Delivery(from: away, to: home)
+        let batch = try #require(try delivery.next())
+        #expect(try !leavesRecord(batch.command, in: home) && days == [today])
+        #expect(try !leavesRecord(.settle(region: home.region, batch.pending.map { Settlement($0, .done) }), in: away))
+        #expect(try away.fixture.rowCount("deliveries") == 0)
+        #expect(!Command.region(batch.command).changesAccess && !Command.region(batch.command).changesResourcePolicy)
     }
 
     @Test("a region speaks only for its own replica, and of that very secret")
