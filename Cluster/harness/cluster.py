@@ -57,6 +57,8 @@ class Cluster:
         self._true_clocks = true_clocks
         self._next_slot = 1 + REGIONS.index(region) * REGION_SLOTS
         self._credentials: Optional[Credentials] = None
+        # That of the release before, in a run with two.
+        self._held_level = 0
 
     # -- making nodes
 
@@ -92,6 +94,7 @@ class Cluster:
         if self.previous:
             for node in self.nodes.values():
                 self.program.hold_upgrade(node.data)
+            self._held_level = self.level()
         self.publish()
 
     def pair(self, partner: Cluster) -> None:
@@ -154,7 +157,7 @@ class Cluster:
 
         :raises NotInTime, NodeEnded, Refused: when it does not."""
         level = self.level()
-        if level:
+        if level > self._held_level:
             raise Refused(f"the cluster came to level {level} though the upgrade is held")
         for node in self.nodes.values():
             if node.program is not self.program:
@@ -164,7 +167,7 @@ class Cluster:
                 node.wait_until_serving()
         self.wait_until_healthy()
         self.ask(self.program.finish_upgrade)
-        wait_for(self.level, HEALTH_SECONDS, "the cluster's level to rise")
+        wait_for(lambda: self.level() > self._held_level, HEALTH_SECONDS, "the cluster's level to rise")
 
     # -- what the cluster says
 
