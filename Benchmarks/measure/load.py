@@ -59,6 +59,20 @@ def cpu_seconds(pids: Sequence[int]) -> float:
     return sum(time.clock_gettime(processor_clock(pid)) for pid in pids)
 
 
+def thread_seconds(pid: int, name: str) -> float:
+    """Of the threads of that name. The first field of `schedstat` is the time on a processor, in nanoseconds (Linux, sched-stats.rst)."""
+    threads = [thread for thread in Path(f"/proc/{pid}/task").iterdir() if thread_name(thread) == name]
+    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
+
+
+def thread_name(thread: Path) -> str:
+    """Empty for one that has just ended."""
+    try:
+        return (thread / "comm").read_text().strip()
+    except OSError:
+        return ""
+
+
 def processor_clock(pid: int) -> int:
     clock = ctypes.c_int()
     error = ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock))
