@@ -79,7 +79,7 @@ struct ReplicationTests {
             try await here.write("first", to: secret)
             try await replicate(secret, from: here, to: there)
             await eventually("the value is there") { try there.record(secret) != nil }
-            var day = TestRegion.now.day
+            var day = TestRegion.now.adding(days: -400).day
             /// What the primary knows once the news of a read on the next day waits no more.
             func told() async throws -> UTCDay? {
                 day = day.start.adding(days: 1).day

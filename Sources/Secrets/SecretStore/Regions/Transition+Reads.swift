@@ -12,11 +12,12 @@ extension Transition {
         try tell(origin.region, .read(day), of: record.number, record.key, record.suffix, in: &txn)
     }
 
-    /// A region speaks for its own replica alone.
+    /// A region speaks for its own replica alone. The day never goes back, so one of a clock that is far ahead is not taken.
     mutating func noteRead(
         of record: SecretRecord, _ replication: SecretReplication, in region: String, on day: UTCDay, in txn: inout WriteTransaction
     ) throws {
         guard case .primary(var replicas, let former) = replication, let place = replicas.firstIndex(where: { $0.region == region }) else { return }
+        guard day <= mutation.at.adding(days: 1).day else { return }
         replicas[place].lastAccessedDay = day.later(than: replicas[place].lastAccessedDay)
         try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)
     }

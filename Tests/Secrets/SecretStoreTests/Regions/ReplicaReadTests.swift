@@ -42,6 +42,16 @@ struct ReplicaReadTests {
         #expect(try Delivery.all(from: away, to: home) == 1 && days == [tomorrow])
     }
 
+    @Test("the day does not go back, and is tomorrow at the latest")
+    func bounds() throws {
+        let session = try Delivery(from: away, to: home).session
+        for day in [tomorrow, today, StoreFixture.start.adding(days: 2).day, UTCDay(daysSince1970: .max)] {
+            let news = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(day))
+            try home.apply(.deliver(from: away.region, session: session, [news]))
+            #expect(try days == [tomorrow])
+        }
+    }
+
     @Test("a read of the primary is told to nobody")
     func primary() throws {
         try read(in: home, on: today)
