@@ -194,8 +194,8 @@ class Cluster:
 
     def level(self) -> int:
         """0 as long as it is that of the first release."""
-        status = self.status()
-        return (status.level if status else None) or 0
+        status: Status = wait_for(self.status, HEALTH_SECONDS, "the cluster's status")
+        return status.level or 0
 
     def leader(self) -> Optional[Node]:
         """By the word of the first node that knows one."""
