@@ -49,7 +49,7 @@ package final class ConditionVariable: @unchecked Sendable {
         return true
     }
 
-    /// Wakes one of those that wait, or all of them.
+    /// Wakes one of those that wait, or all of them. Better behind ``withLock(_:)`` than within: who is woken needs the lock at once.
     package func signal() { pthread_cond_signal(condition) }
     package func broadcast() { pthread_cond_broadcast(condition) }
 }

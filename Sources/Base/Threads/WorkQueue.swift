@@ -27,18 +27,28 @@ package final class WorkQueue<Element: Sendable>: @unchecked Sendable {
             guard elements.isEmpty || (elements.count < countMax && self.byteCount + byteCount <= byteCountMax) else { return .full }
             elements.append(element)
             self.byteCount += byteCount
-            changed.signal()
             return nil
         }
         if let refusal { throw refusal }
+        changed.signal()
+    }
+
+    /// Adds several that count no bytes, all or none. The consumer is woken once, and finds them together.
+    package func add(contentsOf more: [Element]) throws(Refusal) {
+        let refusal: Refusal? = changed.withLock {
+            guard !isClosed else { return .closed }
+            guard more.count <= countMax - elements.count else { return .full }
+            elements += more
+            return nil
+        }
+        if let refusal { throw refusal }
+        changed.signal()
     }
 
     /// Wakes the consumer although nothing was added.
     package func nudge() {
-        changed.withLock {
-            isNudged = true
-            changed.signal()
-        }
+        changed.withLock { isNudged = true }
+        changed.signal()
     }
 
     /// Nothing can be added from now on; the consumer still gets what is there.

@@ -37,6 +37,17 @@ struct WorkQueueTests {
         #expect(byBytes.takeAll() == ([2], true))
     }
 
+    @Test("several are taken together or not at all")
+    func several() throws {
+        let queue = WorkQueue<Int>(countMax: 3, byteCountMax: 0)
+        try queue.add(contentsOf: [1, 2])
+        #expect(throws: WorkQueue<Int>.Refusal.full) { try queue.add(contentsOf: [3, 4]) }
+        try queue.add(contentsOf: [3])
+        queue.close()
+        #expect(throws: WorkQueue<Int>.Refusal.closed) { try queue.add(contentsOf: []) }
+        #expect(queue.takeAll() == ([1, 2, 3], true))
+    }
+
     @Test("a wait for a time ends although nothing comes, and a nudge ends any wait")
     func waits() {
         let queue = WorkQueue<Int>(countMax: 1, byteCountMax: 1)

@@ -207,7 +207,7 @@ final class RaftDriver {
                 isFetchingForApply = true
                 return log.prefetch(from: range.lowerBound)
             }
-            for entry in entries { applier.enqueue(Applier.Entry(entry)) }
+            applier.enqueue(entries.map(Applier.Entry.init))
             handedToApplier = last.index
             if last.index < range.upperBound { applyQueue[0] = last.index.next...range.upperBound } else { applyQueue.removeFirst() }
         }

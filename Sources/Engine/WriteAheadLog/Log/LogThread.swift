@@ -104,13 +104,10 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
     }
 
     private func change(_ body: (inout Work) -> Bool) -> Bool {
-        changed.withLock {
-            // The thread sleeps only as long as there is nothing at all: whoever comes later need not wake it.
-            let mayWait = waiting.isEmpty && !waiting.isClosed
-            guard body(&waiting) else { return false }
-            if mayWait { changed.signal() }
-            return true
-        }
+        // The thread sleeps only as long as there is nothing at all: whoever comes later need not wake it.
+        let (mayWait, isTaken) = changed.withLock { (waiting.isEmpty && !waiting.isClosed, body(&waiting)) }
+        if mayWait, isTaken { changed.signal() }
+        return isTaken
     }
 
     /// How long the thread has been at one piece of work, in seconds: a disk that hangs gives no error.

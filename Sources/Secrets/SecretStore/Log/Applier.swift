@@ -147,14 +147,16 @@ package final class Applier: Sendable {
     package var isStalled: Bool { isStalledStorage.load(ordering: .relaxed) }
 
     /// Takes durable entries, in log order, from one thread.
-    package func enqueue(_ entry: Entry) {
+    package func enqueue(_ entries: [Entry]) {
         do throws(WorkQueue<Work>.Refusal) {
-            try queue.add(.entry(entry))
+            try queue.add(contentsOf: entries.map(Work.entry))
         } catch {
-            // Only after `close`: the entry is durable and will be applied at the next start.
-            entry.completion?(.failure(.outcomeUnknown))
+            // Only after `close`: the entries are durable and will be applied at the next start.
+            for entry in entries { entry.completion?(.failure(.outcomeUnknown)) }
         }
     }
+
+    package func enqueue(_ entry: Entry) { enqueue([entry]) }
 
     /// Replaces the state by that of an image file, behind what is queued; entries that the image covers are passed over then.
     ///
