@@ -133,25 +133,43 @@ package final class Node: ReplicatedLog {
         propose(mutation, onlyIn: nil, completion: completion)
     }
 
+    package func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
+        submit(mutations.indices.compactMap { place in open(mutations[place], onlyIn: nil) { completion(place, $0) } })
+    }
+
     /// - Parameter term: The log takes the mutation from the leader of that term alone.
     func propose(_ mutation: Mutation, onlyIn term: Term?, completion: @escaping @Sendable (Result<Outcome, ProposalFailure>) -> Void) {
-        if isDiskLow || clusterDiskLow.load(ordering: .relaxed) { return completion(.failure(.diskFull)) }
+        if let id = open(mutation, onlyIn: term, completion: completion) { submit([id]) }
+    }
+
+    /// Seals a mutation, and notes who waits for it. Returns nil if it is refused, and `completion` has heard why.
+    private func open(_ mutation: Mutation, onlyIn term: Term?, completion: @escaping ProposalBook.Completion) -> ProposalID? {
+        func refuse(_ failure: ProposalFailure) -> ProposalID? {
+            completion(.failure(failure))
+            return nil
+        }
+        if isDiskLow || clusterDiskLow.load(ordering: .relaxed) { return refuse(.diskFull) }
         var mutation = mutation
         mutation.basis = max(applier.appliedIndex, 1)
         mutation.level = board.featureLevel
-        guard mutation.command.level <= mutation.level else { return completion(.failure(.needsUpgrade)) }
+        guard mutation.command.level <= mutation.level else { return refuse(.needsUpgrade) }
         mutation.origin = settings.trail.flatMap { trail in
             trail.isGivenUp ? nil : Origin(node: id, recordCount: trail.head.count, call: mutation.origin?.call ?? OpenRecord.current?.record)
         }
         let sealed = keyring.sealLogEntry(mutation.encode().span.bytes)
-        let deadline = BootClock.now + .milliseconds(settings.requestMilliseconds)
         let command = Raft.Command(sealed, onlyIfTerm: term, featureLevel: mutation.level.rawValue)
-        guard book.open(mutation.id, command, completion: completion) else { return completion(.failure(.overloaded)) }
-        switch intake.add(mutation.id, deadline: deadline) {
-        case .first: wake()
-        case .more: break
-        case .refusedFull: book.giveUp(mutation.id, .overloaded)
-        case .refusedClosed: book.giveUp(mutation.id, .stopping)
+        return book.open(mutation.id, command, completion: completion) ? mutation.id : refuse(.overloaded)
+    }
+
+    /// Hands open proposals to the driver, which takes them in one step.
+    private func submit(_ ids: [ProposalID]) {
+        for (id, added) in zip(ids, intake.add(ids, deadline: BootClock.now + .milliseconds(settings.requestMilliseconds))) {
+            switch added {
+            case .first: wake()
+            case .more: break
+            case .refusedFull: book.giveUp(id, .overloaded)
+            case .refusedClosed: book.giveUp(id, .stopping)
+            }
         }
     }
 

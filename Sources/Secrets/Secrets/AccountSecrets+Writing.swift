@@ -46,17 +46,13 @@ extension AccountSecrets {
     package func propose(_ command: Command, in owner: AccountID? = nil) -> Reply<Outcome> {
         var mutation = Mutation(
             account: owner ?? account, at: now, keyTerm: cluster.store.keyring.currentTerm, permit: permit, command: command)
-        let promise = eventLoop.makePromise(of: Outcome.self)
-        if let audit {
-            mutation.origin = Origin(audit)
-            promise.futureResult.whenSuccess { outcome in audit.add { $0.add(outcome, of: command) } }
+        mutation.origin = audit.map(Origin.init)
+        let write = OpenWrite(mutation: mutation, audit: audit, promise: eventLoop.makePromise())
+        if eventLoop.inEventLoop {
+            cluster.gates(of: eventLoop).writes.pass(write)
+        } else {
+            cluster.log.propose(mutation, completion: write.conclude)
         }
-        cluster.log.propose(mutation) { result in
-            switch result {
-            case .success(let outcome): promise.succeed(outcome)
-            case .failure(let failure): promise.fail(SecretsFailure.log(failure))
-            }
-        }
-        return .later(promise.futureResult)
+        return .later(write.promise.futureResult)
     }
 }

@@ -14,7 +14,9 @@ package final class ClusterSecrets: Sendable {
     package let applier: Applier
     package let accessRecorder: AccessRecorder
     package let logger: Logger
-    private let gates = Mutex<[ObjectIdentifier: NIOLoopBound<ReadGate>]>([:])
+    private let gates = Mutex<[ObjectIdentifier: NIOLoopBound<Gates>]>([:])
+
+    typealias Gates = (reads: ReadGate, writes: WriteGate)
 
     /// - Parameters:
     ///   - log: Where writes go. Its applier is `applier`.
@@ -40,13 +42,16 @@ package final class ClusterSecrets: Sendable {
     /// Completes when a read that starts then sees everything that was acknowledged before this call; fails with a ``SecretsFailure``.
     ///
     /// - Parameter eventLoop: The caller's.
-    package func barrier(on eventLoop: any EventLoop) -> EventLoopFuture<Void> {
+    package func barrier(on eventLoop: any EventLoop) -> EventLoopFuture<Void> { gates(of: eventLoop).reads.pass() }
+
+    /// On that event loop.
+    func gates(of eventLoop: any EventLoop) -> Gates {
         gates.withLock { gates in
-            if let gate = gates[ObjectIdentifier(eventLoop)] { return gate }
-            let gate = NIOLoopBound(ReadGate(log: log, eventLoop: eventLoop), eventLoop: eventLoop)
-            gates[ObjectIdentifier(eventLoop)] = gate
-            return gate
-        }.value.pass()
+            if let found = gates[ObjectIdentifier(eventLoop)] { return found }
+            let new = NIOLoopBound<Gates>((ReadGate(log: log, eventLoop: eventLoop), WriteGate(log: log, eventLoop: eventLoop)), eventLoop: eventLoop)
+            gates[ObjectIdentifier(eventLoop)] = new
+            return new
+        }.value
     }
 
     /// Runs a query. What the state itself cannot answer is logged here.

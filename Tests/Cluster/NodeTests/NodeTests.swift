@@ -2,6 +2,7 @@ import NIOCore
 import Raft
 import Requests
 import SecretStore
+import Synchronization
 import Testing
 
 @testable import Node
@@ -34,6 +35,22 @@ struct NodeTests {
         try await node.beginAtNewestLevel()
         #expect(await node.write(migrate) == .success(.done))
         await cluster.stop(node)
+    }
+
+    @Test("writes that are proposed together each get their own outcome, on the leader and on a follower")
+    func together() async throws {
+        let cluster = try TestCluster()
+        let nodes = try await cluster.startAll()
+        for (number, node) in zip(UInt64(1)..., nodes) {
+            var (unknown, again) = (cluster.mutation(100 + number), cluster.mutation(200 + number))
+            unknown.command = .migrate
+            again.account = cluster.mutation(number).account
+            let results = Mutex<[Int: Result<Outcome, ProposalFailure>]>([:])
+            node.propose(together: [cluster.mutation(number), unknown, again]) { place, result in results.withLock { $0[place] = result } }
+            try await TestCluster.until("all are answered") { results.withLock { $0.count == 3 } }
+            #expect(results.withLock { $0 } == [0: .success(.done), 1: .failure(.needsUpgrade), 2: .success(.failed(.accountAlreadyExists))])
+        }
+        for node in nodes { await cluster.stop(node) }
     }
 
     @Test("a write through any of three nodes is applied on all, and their states are equal")

@@ -12,7 +12,10 @@ final class Intake: Sendable {
 
     init(readCountMax: Int) { requests = Mutex(NewRequests(readCountMax: readCountMax)) }
 
-    func add(_ id: ProposalID, deadline: Instant) -> NewRequests<ReadCompletion>.Added { requests.withLock { $0.add(id, deadline: deadline) } }
+    func add(_ ids: [ProposalID], deadline: Instant) -> [NewRequests<ReadCompletion>.Added] {
+        requests.withLock { requests in ids.map { requests.add($0, deadline: deadline) } }
+    }
+
     func add(_ read: ClientRead<ReadCompletion>) -> NewRequests<ReadCompletion>.Added { requests.withLock { $0.add(read) } }
     func take() -> NewRequests<ReadCompletion>.Batch { requests.withLock { $0.take() } }
     func close() { requests.withLock { $0.close() } }

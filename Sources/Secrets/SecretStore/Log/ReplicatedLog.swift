@@ -16,6 +16,11 @@ package protocol ReplicatedLog: Sendable {
     ///   with what is known about it otherwise. It must not block.
     func propose(_ mutation: Mutation, completion: @escaping @Sendable (Result<Outcome, ProposalFailure>) -> Void)
 
+    /// The same for several that do not depend on each other, so that they can share a write to the disk.
+    ///
+    /// - Parameter completion: Called once for each, with its place among them.
+    func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void)
+
     /// Calls `completion` when everything that was acknowledged before this call has been applied here, so that a read which
     /// starts then is linearizable (Raft, section 8: ReadIndex).
     ///
@@ -31,6 +36,10 @@ package protocol ReplicatedLog: Sendable {
 }
 
 extension ReplicatedLog {
+    package func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
+        for (place, mutation) in mutations.enumerated() { propose(mutation) { completion(place, $0) } }
+    }
+
     package var stalenessMilliseconds: UInt64? { isReadableNow ? 0 : nil }
 }
 

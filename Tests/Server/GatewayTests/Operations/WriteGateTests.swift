@@ -1,0 +1,54 @@
+import MemoryLog
+import NIOCore
+import Requests
+import SecretStore
+import Secrets
+import Synchronization
+import Testing
+
+@testable import Gateway
+
+/// Notes how many writes come together, and answers them last first: those for an odd account with a refusal.
+private final class GroupLog: ReplicatedLog {
+    let sizes = Mutex<[Int]>([])
+    let isReadableNow = true
+
+    func propose(_ mutation: Mutation, completion: @escaping @Sendable (Result<Outcome, ProposalFailure>) -> Void) {
+        propose(together: [mutation]) { completion($1) }
+    }
+
+    func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
+        sizes.withLock { $0.append(mutations.count) }
+        Task {
+            for (place, mutation) in mutations.enumerated().reversed() {
+                completion(place, mutation.account.rawValue.isMultiple(of: 2) ? .success(.done) : .failure(.overloaded))
+            }
+        }
+    }
+
+    func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) { completion(.success(())) }
+}
+
+@Suite("Writes of one turn of an event loop", .timeLimit(.minutes(1)))
+struct WriteGateTests {
+    @Test("go to the log together, and each gets its own outcome", arguments: [(1, [1]), (32, [32]), (70, [32, 32, 6])])
+    func together(count: Int, sizes: [Int]) async throws {
+        let log = GroupLog()
+        let service = try TestService { _ in log }
+        let accounts = try (0..<count).map { try #require(AccountID("\(100_000_000_000 + $0)")) }
+        let (cluster, now, eventLoop) = (service.services.secrets, service.now, service.eventLoop)
+        let replies = try await eventLoop.submit { accounts.map { cluster.account($0, at: now, on: eventLoop).propose(.createAccount) } }.get()
+        for (number, reply) in replies.enumerated() {
+            guard case .later(let outcome) = reply else {
+                Issue.record("write \(number) is answered before the log has it")
+                continue
+            }
+            if number.isMultiple(of: 2) {
+                #expect(try await outcome.get() == .done)
+            } else {
+                await #expect(throws: SecretsFailure.log(.overloaded)) { try await outcome.get() }
+            }
+        }
+        #expect(log.sizes.withLock { $0 } == sizes)
+    }
+}
