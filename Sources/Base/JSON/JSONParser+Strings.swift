@@ -43,14 +43,22 @@ extension JSONParser {
             case UInt8(ascii: "\\"): byteCount += try measureEscape()
             case 0..<0x20: throw failure(.controlCharacter)
             case 0x20..<0x80:
-                byteCount += 1
-                position += 1
+                let count = plainByteCount()
+                byteCount += count
+                position += count
             default:
                 let length = try checkedSequenceLength(byte)
                 byteCount += length
                 position += length
             }
         }
+    }
+
+    /// How many ASCII characters that stand for themselves begin here.
+    private func plainByteCount() -> Int {
+        var end = position
+        while end < text.count, Int8(bitPattern: text[end]) >= 0x20, text[end] != UInt8(ascii: "\""), text[end] != UInt8(ascii: "\\") { end += 1 }
+        return end - position
     }
 
     /// Length of the UTF-8 sequence that begins here (the table of RFC 3629, section 4: no overlong form, no surrogate, nothing past U+10FFFF).

@@ -85,7 +85,8 @@ package struct OpenProposals<Client> {
 
     @inlinable
     mutating func take(_ id: ProposalID) -> Proposal? {
-        guard let proposal = proposals.removeValue(forKey: id) else { return nil }
+        // A follower meets every entry, and has mostly proposed none.
+        guard !proposals.isEmpty, let proposal = proposals.removeValue(forKey: id) else { return nil }
         byteCount -= proposal.command.payload.count
         return proposal
     }

@@ -106,11 +106,7 @@ extension Keyring {
         prefix.append(name)
         prefix.append(versionID)
         prefix.append(UInt64(kind.rawValue))
-        let message = SecretBytes(count: prefix.bytes.count + value.count) { destination in
-            prefix.bytes.withUnsafeBytes { destination.copyMemory(from: $0) }
-            value.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: destination[prefix.bytes.count...]).copyMemory(from: $0) }
-        }
-        return authenticateFingerprint(message.bytes)
+        return keys.fingerprintKey.authenticate(prefix.bytes.span.bytes, value.bytes)
     }
 
     /// The encryption context of AWS Secrets Manager: `SecretARN` and `SecretVersionId`, sorted by key.

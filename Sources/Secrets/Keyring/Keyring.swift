@@ -143,6 +143,4 @@ package final class Keyring: Sendable {
     func domainKey(named reference: String) -> WrappingKey? { keys.generation(withDomainKey: reference)?.domain.wrapping }
 
     func wrappingKey(_ reference: String) -> WrappingKey? { keys.keyEncryptionKeys[reference] }
-
-    func authenticateFingerprint(_ message: RawSpan) -> Digest { keys.fingerprintKey.authenticate(message) }
 }

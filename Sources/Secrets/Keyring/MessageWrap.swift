@@ -64,10 +64,12 @@ enum MessageWrap {
     ) -> [UInt8] {
         var aad = AssociatedData(cluster: cluster, purpose: purpose, keyReference: key.reference)
         fields(&aad)
-        let reference = Array(key.reference.utf8)
-        var blob: [UInt8] = [version, algorithm, UInt8(reference.count)]
-        blob.reserveCapacity(3 + reference.count + random.count + plaintext.byteCount + AESGCM.tagByteCount)
-        blob += reference
+        let referenceByteCount = key.reference.utf8.count
+        var blob = [UInt8](capacity: 3 + referenceByteCount + random.count + plaintext.byteCount + AESGCM.tagByteCount)
+        blob.write(version)
+        blob.write(algorithm)
+        blob.write(UInt8(referenceByteCount))
+        blob.write(raw: key.reference.utf8.span.bytes)
         blob += random
         let salt = random.span.bytes.extracting(0..<saltByteCount)
         let nonce = random.span.bytes.extracting(saltByteCount..<random.count)
@@ -105,7 +107,9 @@ enum MessageWrap {
             guard bytes.count > 3, bytes[0] == version, bytes[1] == algorithm else { return nil }
             let end = 3 + Int(bytes[2])
             guard bytes.count >= end + randomByteCount + AESGCM.tagByteCount else { return nil }
-            return String(validating: bytes[3..<end], as: UTF8.self).map { ($0, end) }
+            let reference = UnsafeRawBufferPointer(rebasing: bytes[3..<end]).bindMemory(to: UInt8.self)
+            guard let text = try? UTF8Span(validating: reference.span) else { return nil }
+            return (String(copying: text), end)
         }
     }
 

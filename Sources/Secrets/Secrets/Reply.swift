@@ -40,4 +40,21 @@ public enum Reply<Value: Sendable>: Sendable {
             return .later(promise.futureResult)
         }
     }
+
+    /// Goes another way if the value fails to come.
+    @inlinable
+    public func recover(_ other: @escaping @Sendable (any Error) throws -> Reply) -> Reply {
+        guard case .later(let future) = self else { return self }
+        return .later(
+            future.flatMapError { [eventLoop = future.eventLoop] error in
+                do {
+                    switch try other(error) {
+                    case .now(let value): return eventLoop.makeSucceededFuture(value)
+                    case .later(let next): return next
+                    }
+                } catch {
+                    return eventLoop.makeFailedFuture(error)
+                }
+            })
+    }
 }

@@ -73,12 +73,12 @@ static inline int shim_gcm_get_tag(EVP_CIPHER_CTX *ctx, int count, void *tag) {
 }
 
 /// Opens one message with a context that has its key: nonce, associated data, `count` bytes of ciphertext and the tag behind them.
-/// Returns 1 when the tag is right.
+/// Returns 1 when the tag is right. `nonce` is NULL if the context has that, too.
 static inline int shim_gcm_open(EVP_CIPHER_CTX *ctx, const void *nonce, const void *aad, int aadCount, const void *sealed, int count, void *out,
                                 int tagCount) {
     int written = 0;
     unsigned char none[1];
-    int ok = EVP_CipherInit_ex2(ctx, NULL, NULL, nonce, 0, NULL) == 1
+    int ok = (nonce == NULL || EVP_CipherInit_ex2(ctx, NULL, NULL, nonce, 0, NULL) == 1)
         && (aadCount == 0 || EVP_CipherUpdate(ctx, NULL, &written, aad, aadCount) == 1)
         && (count == 0 || EVP_CipherUpdate(ctx, out, &written, sealed, count) == 1)
         && shim_gcm_set_tag(ctx, tagCount, (const unsigned char *)sealed + count) == 1

@@ -49,7 +49,7 @@ extension AuditFields {
 }
 
 extension Command {
-    fileprivate var newVersion: NewVersion? {
+    var newVersion: NewVersion? {
         switch self {
         case .createSecret(let command), .region(.createSecret(let command, _)): command.version
         case .putSecretValue(let command): command.version

@@ -18,7 +18,7 @@ extension Mutation {
 
     /// The bytes that the log seals.
     package func encode() -> [UInt8] {
-        var writer = [UInt8](capacity: 512)
+        var writer = [UInt8](capacity: (origin == nil ? 512 : 1_024) + (command.newVersion?.value.ciphertext.count ?? 0))
         if let origin, level >= .fifth {
             writer.write(Self.originMark)
             origin.write(to: &writer)

@@ -54,9 +54,14 @@ struct Authorizer: Sendable {
         // A write of a secret saves that round: `apply` tells if the account is not as this node knows it.
         var hopeful = call
         hopeful.secrets.permit = Permit(accounts: [try standing(of: call).basis])
-        return try Reply.result { () throws(APIError) in try task.perform(hopeful) }.flatMap { result throws(APIError) in
-            if case .failure(.accessChanged) = result { return try call.untilSettled(perform) }
-            return .now(try result.get())
+        @Sendable func again(after error: APIError) throws(APIError) -> Reply<ByteBuffer> {
+            guard case .accessChanged = error else { throw error }
+            return try call.untilSettled(perform)
+        }
+        do throws(APIError) {
+            return try task.perform(hopeful).recover { try again(after: APIError($0)) }
+        } catch {
+            return try again(after: error)
         }
     }
 

@@ -178,6 +178,7 @@ extension Constraint {
 
 extension Problems {
     fileprivate mutating func checkHiddenLength(_ count: Int, _ length: ClosedRange<Int>, at path: MemberPath) {
+        guard !length.contains(count) else { return }
         for constraint in Constraint.length(length, count) where !constraint.holds {
             violation(constraint.text, value: .hidden, at: path)
         }
