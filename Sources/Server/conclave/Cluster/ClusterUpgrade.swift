@@ -34,8 +34,10 @@ extension ClusterCommands {
                 try await Task.sleep(for: .milliseconds(100))
                 (status, json) = try node.status()
             }
-            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(UpgradeReport(status).text) }
-            if activate && !UpgradeReport(status).isComplete { throw ExitCode(1) }
+            let report = UpgradeReport(status)
+            let success = activate && report.isComplete ? "The upgrade is finished.\n" : ""
+            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(success + report.text) }
+            if activate && !report.isComplete { throw ExitCode(1) }
         }
 
         /// Whether a node runs here that knows what a hold is. A node that runs and does not answer is an error: it would read no word that is left.
