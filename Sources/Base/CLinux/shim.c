@@ -2,10 +2,15 @@
 #include "shim.h"
 
 #include <fcntl.h>
+#include <sched.h>
 
 void linux_start_writing(int descriptor, int64_t offset, int64_t count) { sync_file_range(descriptor, offset, count, SYNC_FILE_RANGE_WRITE); }
 
 void linux_name_thread(const char *name) { pthread_setname_np(pthread_self(), name); }
+
+void linux_wake_politely(void) {
+    if (sched_getscheduler(0) == SCHED_OTHER) (void)sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
+}
 
 int linux_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *deadline) {
     return pthread_cond_clockwait(condition, mutex, CLOCK_MONOTONIC, deadline);

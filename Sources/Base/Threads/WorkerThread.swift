@@ -29,6 +29,9 @@ package final class WorkerThread: Sendable {
         self.handle = handle
     }
 
+    /// For the calling thread: when it is woken and no core is free, it lets the running thread finish its turn.
+    package static func wakePolitely() { linux_wake_politely() }
+
     /// Waits until the closure has returned. Call it once, from another thread.
     package func join() { pthread_join(handle, nil) }
 

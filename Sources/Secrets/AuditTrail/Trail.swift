@@ -21,7 +21,7 @@ package final class Trail: Sendable {
 
     private struct State {
         var head: ChainHead
-        var records: [AuditRecord] = []
+        var records = WaitingRecords()
         /// One for each event loop that has records among them.
         var waiters: [Waiter] = []
         /// Those whose records are being written.
@@ -36,6 +36,10 @@ package final class Trail: Sendable {
 
     /// How long the disk may take, in calls of ``watch()``.
     private static let looksMax = 5
+    /// So many records are written without waiting for the end of an event loop's turn: the disk works while the loop does.
+    private static let gatheredCountMax = 32
+    /// Of ``recentWrites``. More are looked for in the files.
+    private static let recentWritesMax = 32_768
     private static let owedMax = 10_000
     /// A record must fit into a file, and into a message between nodes.
     private static let recordByteCountMax = 512 << 10
@@ -48,6 +52,9 @@ package final class Trail: Sendable {
     let clock: @Sendable () -> Int64
     /// Held while files are deleted, and by who must not find them gone without the record that says so.
     let deletion = Mutex(())
+
+    /// Calls that have changed something, as far as they are on disk and ``find(_:)`` was not asked for them yet.
+    let recentWrites = Mutex<Set<AuditID>>([])
 
     private let logger: Logger
     private let state: Mutex<State>
@@ -78,21 +85,23 @@ package final class Trail: Sendable {
 
     /// - Returns: Whether the record is on disk. It never fails.
     package func append(_ record: AuditRecord, on eventLoop: any EventLoop) -> EventLoopFuture<Bool> {
-        let (written, isFirst): (EventLoopFuture<Bool>, Bool) = state.withLock { state in
+        let (written, isFirst, isEnough): (EventLoopFuture<Bool>, Bool, Bool) = state.withLock { state in
             guard !state.isFailing, record.fields.bytes.count <= Self.recordByteCountMax else {
                 state.missedCount += 1
-                return (eventLoop.makeSucceededFuture(false), false)
+                return (eventLoop.makeSucceededFuture(false), false, false)
             }
             state.records.append(record)
+            let isEnough = state.records.count == Self.gatheredCountMax
             if let waiter = state.waiters.first(where: { $0.eventLoop == ObjectIdentifier(eventLoop) }) {
-                return (waiter.promise.futureResult, false)
+                return (waiter.promise.futureResult, false, isEnough)
             }
             let promise = eventLoop.makePromise(of: Bool.self)
             state.waiters.append(Waiter(eventLoop: ObjectIdentifier(eventLoop), promise: promise))
-            return (promise.futureResult, true)
+            return (promise.futureResult, true, isEnough)
         }
         // When the loop's turn is over, so that its other requests share the sync.
         if isFirst { eventLoop.execute { self.bell.nudge() } }
+        if isEnough { bell.nudge() }
         return written
     }
 
@@ -122,7 +131,10 @@ package final class Trail: Sendable {
     // MARK: The thread
 
     private func run() {
+        // An event loop that wakes it has more requests to read, and those can share the sync.
+        WorkerThread.wakePolitely()
         var writer = ChainWriter(directory, after: head)
+        var records = WaitingRecords()
         var lookedAt = ContinuousClock.now
         while true {
             let isClosed = bell.takeAll(waiting: 500).isClosed
@@ -130,13 +142,14 @@ package final class Trail: Sendable {
                 writer.look()
                 lookedAt = .now
             }
-            writeWaiting(&writer)
+            writeWaiting(&writer, &records)
+            records.removeAll()
             if isClosed { return }
         }
     }
 
-    private func writeWaiting(_ writer: inout ChainWriter) {
-        var records: [AuditRecord] = []
+    /// - Parameter records: Empty. It takes the place of those that wait, which come back in it.
+    private func writeWaiting(_ writer: inout ChainWriter, _ records: inout WaitingRecords) {
         let gap: Int? = state.withLock { state in
             swap(&records, &state.records)
             swap(&state.served, &state.waiters)
@@ -150,7 +163,7 @@ package final class Trail: Sendable {
                 AuditRecord(AuditFields(.act, "AuditGap", ["count": "\(gap)", "onFailure": failureMode.rawValue]).with(.failed), at: clock()))
         }
         do {
-            try writer.write(records)
+            try records.withEach { try writer.write($0) }
         } catch {
             state.withLock { ($0.head, $0.looks, $0.missedCount) = (writer.head, nil, $0.missedCount + Int(end - writer.head.count)) }
             return fail("\(error)")
@@ -162,7 +175,20 @@ package final class Trail: Sendable {
             return (state.served, state.isFailing)
         }
         for waiter in served { waiter.promise.succeed(true) }
+        // Not before the head has them: an anchor that pays their debts must cover them.
+        remember(writesOf: records)
         if wasFailing { logger.notice("the audit trail is written again") }
+    }
+
+    private func remember(writesOf records: WaitingRecords) {
+        records.withEach { records in
+            recentWrites.withLock { recent in
+                if recent.count > Self.recentWritesMax { recent.removeAll() }
+                for record in records where record.fields[.kind]?.equals(AuditKind.write.rawValue) == true && record.hasKnownOutcome {
+                    recent.insert(record.request)
+                }
+            }
+        }
     }
 
     private func fail(_ reason: String) {
@@ -174,7 +200,7 @@ package final class Trail: Sendable {
     /// Lets nobody wait any longer. Returns whether that is news.
     private func giveUp() -> Bool {
         let (waiters, isNews) = state.withLock { state in
-            defer { (state.records, state.waiters, state.served, state.isFailing) = ([], [], [], true) }
+            defer { (state.records, state.waiters, state.served, state.isFailing) = (WaitingRecords(), [], [], true) }
             state.missedCount += state.records.count
             return (state.served + state.waiters, !state.isFailing)
         }

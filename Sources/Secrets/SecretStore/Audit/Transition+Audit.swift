@@ -20,9 +20,13 @@ extension Transition {
     /// After a command that was not refused.
     mutating func leaveDebt(of origin: Origin, for outcome: Outcome, in txn: inout WriteTransaction) throws {
         noteCommand(outcome)
-        var call = origin.call
-        guard call != nil || !acts.isEmpty else { return }
-        call?.fields.add(outcome, of: mutation.command)
+        guard origin.call != nil || !acts.isEmpty else { return }
+        let call = origin.call.map { asked in
+            var fields = AuditFields(capacity: asked.fields.bytes.count + 320)
+            fields.add(asked.fields)
+            fields.add(outcome, of: mutation.command)
+            return AuditRecord(fields, at: asked.time, request: asked.request)
+        }
         let debt = AuditDebt(key: AuditDebt.Key(node: origin.node, index: index), recordCount: origin.recordCount, call: call, acts: acts)
         try seal(tables.audit, key: debt.key.bytes.span.bytes, in: &txn) { debt.write(to: &$0) }
     }

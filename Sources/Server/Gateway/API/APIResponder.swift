@@ -51,7 +51,7 @@ package final class APIResponder: Responder {
             exchange.staleRead = call.staleRead
             if let recorder = services.recorder {
                 exchange.audit = recorder.begin(call, request)
-                call.secrets.audit = exchange.audit?.open
+                call.secrets.audit = exchange.audit
                 guard !recorder.trail.refusesCalls else { throw .refused(.unrecorded) }
             }
             guard services.quota.admits(call.principal, at: call.now) else { throw .refused(.throttled) }
@@ -65,7 +65,7 @@ package final class APIResponder: Responder {
             return request.withBody { perform($0, &call, &exchange) }
         } catch {
             if case .unidentified(.signatureMismatch) = error { mismatches.report(request) }
-            return finish(.failure(error), exchange)
+            return finish(.failure(error), exchange, on: eventLoop)
         }
     }
 
@@ -102,14 +102,14 @@ package final class APIResponder: Responder {
             call.resource = task.resource
             exchange.resource = task.resource
             switch try services.authorizer.perform(task, call) {
-            case .now(let body): return finish(.success(body), exchange)
+            case .now(let body): return finish(.success(body), exchange, on: call.eventLoop)
             case .later(let future):
                 let promise = future.eventLoop.makePromise(of: HTTPResponse.self)
-                future.whenComplete { [self, exchange] in promise.succeed(with: finish($0, exchange)) }
+                future.whenComplete { [self, exchange] in promise.succeed(with: finish($0, exchange, on: promise.futureResult.eventLoop)) }
                 return .later(promise.futureResult)
             }
         } catch {
-            return finish(.failure(error), exchange)
+            return finish(.failure(error), exchange, on: call.eventLoop)
         }
     }
 
@@ -122,7 +122,7 @@ package final class APIResponder: Responder {
         if call.secrets.isCurrent { return answer(plan, &call, &exchange) }
         let promise = call.eventLoop.makePromise(of: HTTPResponse.self)
         services.secrets.barrier(on: call.eventLoop).whenComplete { [self, call, exchange] passed in
-            if case .failure(let error) = passed { return promise.succeed(with: finish(.failure(error), exchange)) }
+            if case .failure(let error) = passed { return promise.succeed(with: finish(.failure(error), exchange, on: call.eventLoop)) }
             var (call, exchange) = (call, exchange)
             promise.succeed(with: answer(plan, &call, &exchange))
         }
@@ -134,10 +134,10 @@ package final class APIResponder: Responder {
         do throws(APIError) {
             if let body = try services.authorizer.recall(plan, call, { plan.answer(at: call.now, services.secrets) }) {
                 call.secrets.audit?.add { $0.add(plan.auditFields) }
-                return finish(.success(body), exchange)
+                return finish(.success(body), exchange, on: call.eventLoop)
             }
         } catch {
-            return finish(.failure(error), exchange)
+            return finish(.failure(error), exchange, on: call.eventLoop)
         }
         call.secrets.isCurrent = true
         // So that the new answer is remembered in place of the old one.
@@ -146,16 +146,15 @@ package final class APIResponder: Responder {
     }
 
     /// The only way out of a request: here everything about it is known. Its record is on disk before its answer leaves.
-    private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange) -> Answer {
+    private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop) -> Answer {
         guard let recorder = services.recorder else { return .now(response(result, exchange)) }
         let refusal: Refusal? = if case .failure(let error) = result { Refusal(error) } else { nil }
-        guard let written = recorder.end(exchange, refusal, services) else { return .now(response(result, exchange)) }
-        return .later(
-            written.map { [self] isWritten in
-                if isWritten || recorder.trail.failureMode == .carryOn { return response(result, exchange) }
-                if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
-                return response(.failure(APIError.unrecorded), exchange)
-            })
+        guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else { return .now(response(result, exchange)) }
+        return .after(written) { [self] isWritten in
+            if isWritten || recorder.trail.failureMode == .carryOn { return response(result, exchange) }
+            if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
+            return response(.failure(APIError.unrecorded), exchange)
+        }
     }
 
     private func response(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange) -> HTTPResponse {
@@ -209,6 +208,7 @@ extension EventLoopPromise<HTTPResponse> {
         switch answer {
         case .now(let response): succeed(response)
         case .later(let future): future.cascade(to: self)
+        case .after(let event, let make): event.whenComplete { succeed(make((try? $0.get()) ?? false)) }
         }
     }
 }

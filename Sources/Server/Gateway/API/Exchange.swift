@@ -1,4 +1,5 @@
 internal import Access
+internal import AuditTrail
 internal import NIOCore
 
 /// What is known of a request. It grows from step to step, and is whole when ``APIResponder`` finishes it.
@@ -16,7 +17,7 @@ struct Exchange: Sendable {
     /// How old the answer may be, if the caller does not insist on the newest state.
     var staleRead: StaleRead?
     /// Its record, from when the caller is known, on a node with an audit trail.
-    var audit: CallRecorder.Ticket?
+    var audit: OpenRecord?
 
     init(_ request: borrowing HTTPRequest) {
         id = request.id

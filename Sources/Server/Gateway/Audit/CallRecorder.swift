@@ -7,14 +7,6 @@ internal import Synchronization
 
 /// Makes the records of calls. Safe from any thread.
 package final class CallRecorder: Sendable {
-    /// A record, and where its call waits for the disk. A class, so that an ``Exchange`` grows by one reference.
-    final class Ticket: Sendable {
-        let open: OpenRecord
-        fileprivate let eventLoop: any EventLoop
-
-        fileprivate init(_ record: AuditRecord, on eventLoop: any EventLoop) { (open, self.eventLoop) = (OpenRecord(record), eventLoop) }
-    }
-
     private struct Strangers {
         static let addressesMax = 16
 
@@ -33,20 +25,20 @@ package final class CallRecorder: Sendable {
     package init(_ trail: Trail, cluster: any ClusterTrails) { (self.trail, self.cluster) = (trail, cluster) }
 
     /// Who asks for what.
-    func begin(_ call: Call, _ request: borrowing HTTPRequest) -> Ticket {
+    func begin(_ call: Call, _ request: borrowing HTTPRequest) -> OpenRecord {
         var fields = AuditFields(capacity: 768)
         fields.add(call.endpoint.auditFields)
         fields.add(caller: call.principal, in: call.services.scope)
         fields.add(.address, call.source?.addressText)
         request.withHeader("user-agent") { fields.add(.userAgent, utf8: $0.extracting(first: Self.userAgentByteCountMax)) }
-        return Ticket(AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)), on: call.eventLoop)
+        return OpenRecord(AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)))
     }
 
     /// Adds what came of the call, and hands its record to the trail.
     ///
     /// - Returns: Whether it is on disk. Nil for a stranger's request, which is only counted.
-    func end(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services) -> EventLoopFuture<Bool>? {
-        guard let ticket = exchange.audit, ticket.open.record.fields.has(.callerType) else {
+    func end(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services, on eventLoop: any EventLoop) -> EventLoopFuture<Bool>? {
+        guard let open = exchange.audit, open.record.fields.has(.callerType) else {
             strangers.withLock { strangers in
                 strangers.errors[refusal?.type ?? "", default: 0] += 1
                 if strangers.addresses.count < Strangers.addressesMax, let address = exchange.source?.ipAddress {
@@ -55,13 +47,13 @@ package final class CallRecorder: Sendable {
             }
             return nil
         }
-        ticket.open.add { fields in
+        open.add { fields in
             // A caller who was refused may look its record up, and must not learn from it whether the secret exists.
             fields.add(exchange.resource, in: services.scope, lookingInto: refusal == nil ? services.secrets.store : nil)
             if case .refused(let error) = refusal { fields.add(error, in: exchange.format) } else { fields.add(.outcome, AuditOutcome.ok.rawValue) }
             if exchange.endpoint?.operation == BatchGetSecretValue.self, fields.has(.denied) { fields = fields.with(.denied) }
         }
-        return trail.append(ticket.open.record, on: ticket.eventLoop)
+        return trail.append(open.record, on: eventLoop)
     }
 
     /// One record's worth about all requests without a proved caller since the last time; nil if there were none.

@@ -135,10 +135,18 @@ extension HTTPConnectionHandler {
             }
         case .later(let future):
             guard let context else { return }
-            let number = firstSlotNumber + UInt64(slots.count)
-            slots.append(slot)
+            let number = keepPlace(slot)
             future.hop(to: context.eventLoop).assumeIsolated().whenComplete { self.complete(number, with: $0) }
+        case .after(let event, let make):
+            let number = keepPlace(slot)
+            event.assumeIsolated().whenComplete { self.complete(number, with: .success(make((try? $0.get()) ?? false))) }
         }
+    }
+
+    /// - Returns: The number of the place.
+    private func keepPlace(_ slot: Slot) -> UInt64 {
+        slots.append(slot)
+        return firstSlotNumber + UInt64(slots.count - 1)
     }
 
     /// Takes an answer that was promised. The connection may be gone by now.

@@ -17,4 +17,6 @@ package enum Answer: Sendable {
     case now(HTTPResponse)
     /// Ready later, on any event loop. A failure becomes a 500 that says nothing about the reason.
     case later(EventLoopFuture<HTTPResponse>)
+    /// Made when something that many answers wait for has ended, well or not, on the request's event loop. So none needs a future of its own.
+    case after(EventLoopFuture<Bool>, @Sendable (_ isDone: Bool) -> HTTPResponse)
 }

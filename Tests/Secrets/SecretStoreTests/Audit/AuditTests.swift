@@ -26,7 +26,9 @@ struct AuditTests {
     func formats() throws {
         let encoded = "0000001c 0000000000000001 0000000000000002 0000000000000003 28 02 6f6b"
         var frame: [UInt8] = []
-        _ = Frame.write(record, after: .empty, key, to: &frame)
+        var waiting = WaitingRecords()
+        waiting.append(record)
+        waiting.withEach { _ = Frame.write($0[0], after: .empty, key, to: &frame) }
         expect(frame, encoded + "cbf913bd23a5d94e31f18538631f1fec 0a")
 
         let command = AnchorTrail(of: node, from: head(1), to: head(2), loss: 7...8, paid: [AuditDebt.Key(node: node, index: 9)])
@@ -61,6 +63,32 @@ struct AuditTests {
         #expect(done == [true, false, false, true, true])
         #expect(try state.store.auditAnchor(of: node).losses == [3...5])
         #expect(try state.store.auditDebts(of: node, limit: 9).isEmpty)
+    }
+
+    @Test("a call is found by its request, in memory or in the files, with whether its outcome is known")
+    func finding() throws {
+        let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())
+        let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) { 0 }
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        let calls = [(AuditKind.write, AuditOutcome.ok), (.write, .unknown), (.act, .ok)].map { AuditRecord(AuditFields($0, "X").with($1), at: 1) }
+        for call in calls { #expect(try trail.append(call, on: loop).wait()) }
+        trail.close()
+        #expect(trail.recentWrites.withLock { $0 } == [calls[0].request])
+
+        let asked = (calls.map(\.request) + [calls[0].request, .random()]).map { (id: $0, after: UInt64(0)) }
+        for _ in 0..<2 {
+            #expect(try trail.find(asked) == [calls[0].request: true, calls[1].request: false, calls[2].request: true])
+            #expect(trail.recentWrites.withLock { $0.isEmpty })
+        }
+    }
+
+    @Test("a field of any length is read as it was added", arguments: [0, 1, 127, 128, 20_000])
+    func fields(byteCount: Int) {
+        let text = String(repeating: "x", count: byteCount)
+        var fields = AuditFields()
+        fields.add(.detail, text)
+        fields.add(.action, "next")
+        #expect(fields[.detail] == text && fields[.action] == "next")
     }
 
     @Test("a full file is closed, and deleted when it is old and nobody needs it")

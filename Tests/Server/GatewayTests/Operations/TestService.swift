@@ -170,6 +170,7 @@ final class TestService: Sendable {
                 switch responder.respond(to: request, on: eventLoop) {
                 case .now(let response): eventLoop.makeSucceededFuture(response)
                 case .later(let future): future
+                case .after(let event, let make): event.map(make)
                 }
             }
         }.map { response in
