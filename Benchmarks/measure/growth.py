@@ -35,6 +35,11 @@ def measure_growth(table: Table, conclave: Conclave, place: Path, sizes: List[in
         table.add(f"3 nodes, {counts} secrets of {VALUE_BYTES} B: {what}", " / ".join(f"{cost:,.{digits}f}" for cost in values))
 
 
+def written_bytes(pid: int) -> int:
+    """Passed to write(2) and its kin: `wchar` of proc_pid_io(5)."""
+    return int(dict(line.split(": ") for line in Path(f"/proc/{pid}/io").read_text().splitlines())["wchar"])
+
+
 def costs_at(conclave: Conclave, place: Path, size: int, versions: int, seconds: int, threads: int) -> Dict[str, float]:
     door, url, pids = conclave.door(LEADER), conclave.url(LEADER), conclave.pids
     names = [secret_name(number) for number in random.sample(range(size), min(size, READS))]
@@ -43,7 +48,10 @@ def costs_at(conclave: Conclave, place: Path, size: int, versions: int, seconds:
     gets = [door.sign("GetSecretValue", {"SecretId": name}).render() for name in names]
     reads = wrk(url, gets, place, again=True, seconds=seconds, threads=threads, pids=pids)
     puts = signed_puts(door, names, min(seconds * WRITES_PER_SECOND, versions * len(names)))
+    follower = conclave.node(FOLLOWER)
+    before = written_bytes(follower.pid)
     writes = wrk(url, puts, place, again=False, seconds=seconds, threads=threads, pids=pids)
+    written = written_bytes(follower.pid) - before
     memory = max(resident_bytes(pid) for pid in pids)
 
     began = time.monotonic()
@@ -51,13 +59,14 @@ def costs_at(conclave: Conclave, place: Path, size: int, versions: int, seconds:
     save = time.monotonic() - began
     (place / "snapshot").unlink()
 
-    follower = conclave.node(FOLLOWER)
     follower.kill()
     restart = seconds_until_answer(follower.start, conclave.door_of(follower), names[0])
     conclave.cluster.wait_until_healthy()
     return {
         "reads of any of them on the leader, a second": reads.requests_per_second,
+        "processor time of a read on all nodes, us": reads.server_cores / reads.requests_per_second * 1e6,
         "writes to any of them on the leader, a second": writes.requests_per_second,
+        "bytes that a follower writes for each": written / writes.count,
         "memory of the largest node apart from the page cache, MiB": memory / 2**20,
         "from the start of a killed follower to its first linearizable answer, s": restart,
         "`operator snapshot save`, s": save,

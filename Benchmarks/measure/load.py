@@ -52,6 +52,7 @@ class Load:
     p99_milliseconds: float
     server_cores: float
     load_cores: float
+    count: int
 
 
 def cpu_seconds(pids: Sequence[int]) -> float:
@@ -109,7 +110,7 @@ def wrk(
         say(f"  note: {result['broken']} broken connections at {url}")
     busy = result["busy_microseconds"] / 1e6
     used = after.ru_utime + after.ru_stime - children.ru_utime - children.ru_stime
-    return Load(result["rate"], result["p50"] / 1e3, result["p99"] / 1e3, (cpu_seconds(pids) - before) / busy, used / busy)
+    return Load(result["rate"], result["p50"] / 1e3, result["p99"] / 1e3, (cpu_seconds(pids) - before) / busy, used / busy, result["count"])
 
 
 def median(loads: Sequence[Load], of: Callable[[Load], float]) -> float:
