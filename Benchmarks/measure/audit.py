@@ -1,6 +1,7 @@
 """What the audit trail costs, beside the same nodes without one, in turns; and how fast it is searched."""
 from __future__ import annotations
 
+import shutil
 import statistics
 import time
 from collections.abc import Callable
@@ -19,6 +20,8 @@ SECRETS = 1_000
 # More than any node takes in a second.
 PUTS_PER_SECOND = 15_000
 PIPELINED = 16
+# Where a process has its memory makes a tenth of its speed, and holds until it ends. So the nodes are new after so many rounds.
+ROUNDS_PER_PROCESS = 2
 RATE, TIMES, SEARCH_SECONDS = 0.85, 1.1, 2
 
 
@@ -38,24 +41,35 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
         count = PUTS_PER_SECOND * seconds
         return signed_puts(node, secrets_for_puts(node, count, f"put-{time.monotonic_ns()}"), count)
 
-    def compare(requests: Callable[[Node], list[bytes]], figure: Callable[[Load], float]) -> list[float]:
-        on: list[float] = []
-        off: list[float] = []
-        for number in range(rounds):
-            for cluster, figures in list(zip(clusters, (on, off)))[::1 if number % 2 else -1]:
-                leader, pids = cluster.leader(), [node.pid for node in cluster.nodes]
-                load = wrk(leader.endpoint, requests(leader), place, again=requests is reads, seconds=seconds, threads=loops, pids=pids)
-                figures.append(figure(load))
-        return [statistics.median(figures) for figures in (on, off, [ours / theirs for ours, theirs in zip(on, off)])]
+    def load(cluster: Cluster, requests: Callable[[Node], list[bytes]]) -> Load:
+        leader, pids = cluster.leader(), [node.pid for node in cluster.nodes]
+        return wrk(leader.endpoint, requests(leader), place, again=requests is reads, seconds=seconds, threads=loops, pids=pids)
 
-    with ExitStack() as stack:
-        say(f"{nodes} node(s) with and without an audit trail")
-        clusters = [start(place / f"audit-{nodes}-{is_on}", stack, nodes, loops, is_on) for is_on in (True, False)]
-        what = f"{nodes} node(s) with a trail, {CONNECTIONS} connections; peer without"
-        on, off, ratio = compare(reads, lambda load: load.requests_per_second)
-        table.add(f"reads a second, {what}", f"{on:,.0f}", f"{off:,.0f}", f"{ratio:.3f}", f">= {RATE}", ratio >= RATE)
-        on, off, ratio = compare(puts, lambda load: load.server_cores / load.requests_per_second * 1e6)
-        table.add(f"processor time of a write, us, {what}", f"{on:.0f}", f"{off:.0f}", f"{ratio:.3f}", f"<= {TIMES}", ratio <= TIMES)
+    rates: dict[bool, list[float]] = {True: [], False: []}
+    costs: dict[bool, list[float]] = {True: [], False: []}
+    for first in range(0, rounds, ROUNDS_PER_PROCESS):
+        say(f"{nodes} node(s) with and without an audit trail, from round {first + 1} of {rounds}")
+        with ExitStack() as stack:
+            clusters = {is_on: start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in rates}
+            turns = [is_on for number in range(first, min(first + ROUNDS_PER_PROCESS, rounds)) for is_on in (number % 2 == 0, number % 2 == 1)]
+            for is_on in turns:
+                rates[is_on].append(load(clusters[is_on], reads).requests_per_second)
+            for is_on in turns:
+                writes = load(clusters[is_on], puts)
+                costs[is_on].append(writes.server_cores / writes.requests_per_second * 1e6)
+        shutil.rmtree(place / "audit")
+
+    what = f"{nodes} node(s) with a trail, {CONNECTIONS} connections; peer without"
+    on, off, ratio = medians(rates)
+    table.add(f"reads a second, {what}", f"{on:,.0f}", f"{off:,.0f}", f"{ratio:.3f}", f">= {RATE}", ratio >= RATE)
+    on, off, ratio = medians(costs)
+    table.add(f"processor time of a write, us, {what}", f"{on:.0f}", f"{off:.0f}", f"{ratio:.3f}", f"<= {TIMES}", ratio <= TIMES)
+
+
+def medians(figures: dict[bool, list[float]]) -> list[float]:
+    """With a trail, without one, and of the ratios of the rounds."""
+    on, off = figures[True], figures[False]
+    return [statistics.median(each) for each in (on, off, [ours / theirs for ours, theirs in zip(on, off)])]
 
 
 def measure_search(table: Table, place: Path, loops: int, records: int) -> None:

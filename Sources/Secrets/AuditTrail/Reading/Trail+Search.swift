@@ -1,6 +1,5 @@
 internal import ByteCodec
 internal import FoundationEssentials
-internal import Synchronization
 
 /// A record with its place.
 package struct AuditEntry: Sendable {
@@ -48,24 +47,14 @@ extension Trail {
         return AuditPage(bytes: Data(bytes), next: end.next, isLast: end.isLast)
     }
 
-    /// Which of these requests are on record, and whether with a known outcome.
-    ///
-    /// - Parameter requests: Each with the number of a record that lies before its own.
-    package func find(_ requests: [(id: AuditID, after: UInt64)]) throws -> [AuditID: Bool] {
-        var (found, open, before) = ([AuditID: Bool](minimumCapacity: requests.count), Set<AuditID>(), UInt64.max - 1)
-        for request in requests where found[request.id] == nil {
-            if recentWrites.withLock({ $0.remove(request.id) }) != nil {
-                found[request.id] = true
-            } else {
-                open.insert(request.id)
-                before = min(before, request.after)
-            }
-        }
-        var step = (next: before + 1, isLast: false)
+    /// Which of these requests are on record behind record `count`, and whether with a known outcome.
+    package func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
+        var (found, open) = ([AuditID: Bool](), requests)
+        var step = (next: count + 1, isLast: false)
         while !step.isLast, !open.isEmpty {
             step = try scan(AuditQuery(), from: step.next) { frame in
                 guard open.contains(frame.request), frame.isGenuine(directory.key) else { return true }
-                let isKnown = RecordBytes(bytes: frame.record).hasKnownOutcome
+                let isKnown = frame.fields[.outcome]?.equals(AuditOutcome.unknown.rawValue) == false
                 found[frame.request] = isKnown
                 if isKnown { open.remove(frame.request) }
                 return !open.isEmpty

@@ -50,13 +50,10 @@ struct Anchoring: Sendable {
     /// The debts that are paid once these records are written. Nearly all are of calls that have written their own.
     private func due(from node: NodeID) throws -> ([AuditDebt.Key], [AuditRecord]) {
         let debts = try store.auditDebts(of: node, limit: AnchorTrail.paidMax).filter { !paid.contains($0.key) }
+        guard let start = debts.map(\.recordCount).min() else { return ([], []) }
         let isOwn = node == member.node.id
-        var requests: [(id: AuditID, after: UInt64)] = []
-        for debt in debts where isOwn {
-            if let call = debt.call { requests.append((call.request, debt.recordCount)) }
-            for act in debt.acts { requests.append((act.request, debt.recordCount)) }
-        }
-        var isKnown = try trail.find(requests)
+        let requests = debts.compactMap(\.call?.request) + debts.flatMap(\.acts).map(\.request)
+        var isKnown = isOwn ? try trail.find(Set(requests), after: start) : [:]
         var (keys, records) = ([AuditDebt.Key](), [AuditRecord]())
         for debt in debts {
             if var call = debt.call, isKnown[call.request] != true {
