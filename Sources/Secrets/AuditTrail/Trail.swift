@@ -38,8 +38,6 @@ package final class Trail: Sendable {
     private static let looksMax = 5
     /// So many records are written without waiting for the end of an event loop's turn: the disk works while the loop does.
     private static let gatheredCountMax = 32
-    /// Of ``recentWrites``. More are looked for in the files.
-    private static let recentWritesMax = 32_768
     private static let owedMax = 10_000
     /// A record must fit into a file, and into a message between nodes.
     private static let recordByteCountMax = 512 << 10
@@ -52,9 +50,6 @@ package final class Trail: Sendable {
     let clock: @Sendable () -> Int64
     /// Held while files are deleted, and by who must not find them gone without the record that says so.
     let deletion = Mutex(())
-
-    /// Calls that have changed something, as far as they are on disk and ``find(_:)`` was not asked for them yet.
-    let recentWrites = Mutex<Set<AuditID>>([])
 
     private let logger: Logger
     private let state: Mutex<State>
@@ -175,20 +170,7 @@ package final class Trail: Sendable {
             return (state.served, state.isFailing)
         }
         for waiter in served { waiter.promise.succeed(true) }
-        // Not before the head has them: an anchor that pays their debts must cover them.
-        remember(writesOf: records)
         if wasFailing { logger.notice("the audit trail is written again") }
-    }
-
-    private func remember(writesOf records: WaitingRecords) {
-        records.withEach { records in
-            recentWrites.withLock { recent in
-                if recent.count > Self.recentWritesMax { recent.removeAll() }
-                for record in records where record.fields[.kind]?.equals(AuditKind.write.rawValue) == true && record.hasKnownOutcome {
-                    recent.insert(record.request)
-                }
-            }
-        }
     }
 
     private func fail(_ reason: String) {

@@ -34,16 +34,16 @@ struct Frame {
     let previous: AuditID
     let record: UnsafeRawBufferPointer
 
-    var time: Int64 { RecordBytes(bytes: record).time }
-    var request: AuditID { RecordBytes(bytes: record).request }
-    var fields: FieldReader { RecordBytes(bytes: record).fields }
+    var time: Int64 { record.number(at: 0) }
+    var request: AuditID { AuditID(record.part(from: 8)) }
+    var fields: FieldReader { FieldReader(rest: record.part(from: AuditRecord.headByteCount)) }
 
     func isGenuine(_ key: HMACKey) -> Bool { ChainHead(count: head.count - 1, link: previous).adding(record, key) == head }
 
     /// - Returns: The head with that record.
-    static func write(_ record: RecordBytes, after head: ChainHead, _ key: HMACKey, to bytes: inout [UInt8]) -> ChainHead {
-        bytes.write(field: record.bytes.bytes, length: .uint32)
-        let next = head.adding(record.bytes, key)
+    static func write(_ record: UnsafeRawBufferPointer, after head: ChainHead, _ key: HMACKey, to bytes: inout [UInt8]) -> ChainHead {
+        bytes.write(field: record.bytes, length: .uint32)
+        let next = head.adding(record, key)
         next.link.write(to: &bytes)
         bytes.append(0x0A)
         return next

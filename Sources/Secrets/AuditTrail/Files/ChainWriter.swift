@@ -13,14 +13,14 @@ struct ChainWriter {
     init(_ directory: TrailDirectory, after head: ChainHead) { (self.directory, self.head) = (directory, head) }
 
     /// Returns when they are on disk: after one sync, unless a file gets full.
-    mutating func write(_ records: [RecordBytes]) throws {
+    mutating func write(_ records: [UnsafeRawBufferPointer]) throws {
         var rest = records[...]
         while !rest.isEmpty {
             var (file, room, since) =
                 try current.take() ?? (directory.begin(after: head), TrailDirectory.fileByteCount - FileContent.headByteCount, .now)
             var next = head
             frames.removeAll(keepingCapacity: true)
-            while let record = rest.first, frames.count + Frame.extraByteCount + record.bytes.count <= room {
+            while let record = rest.first, frames.count + Frame.extraByteCount + record.count <= room {
                 next = Frame.write(rest.removeFirst(), after: next, directory.key, to: &frames)
             }
             try file.write(frames)

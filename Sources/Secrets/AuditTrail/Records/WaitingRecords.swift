@@ -1,13 +1,3 @@
-/// An ``AuditRecord`` where it lies, without its length.
-struct RecordBytes {
-    let bytes: UnsafeRawBufferPointer
-
-    var time: Int64 { bytes.number(at: 0) }
-    var request: AuditID { AuditID(bytes.part(from: 8)) }
-    var fields: FieldReader { FieldReader(rest: bytes.part(from: AuditRecord.headByteCount)) }
-    var hasKnownOutcome: Bool { fields[.outcome]?.equals(AuditOutcome.unknown.rawValue) == false }
-}
-
 /// Records that wait for the disk, in one piece of memory: the trail's thread gets nothing of a call's to count references of, or to free.
 struct WaitingRecords {
     /// Memory for more is not kept for the next ones.
@@ -26,15 +16,15 @@ struct WaitingRecords {
         count = 0
     }
 
-    /// Lends them, in their order.
-    func withEach<Result>(_ body: ([RecordBytes]) throws -> Result) rethrows -> Result {
+    /// Lends the bytes of each, without its length.
+    func withEach<Result>(_ body: ([UnsafeRawBufferPointer]) throws -> Result) rethrows -> Result {
         try bytes.withUnsafeBytes { bytes in
             var start = 0
             return try body(
                 (0..<count).map { _ in
                     let record = bytes.part(start + 4, Int(bytes.number(at: start) as UInt32))
                     start += 4 + record.count
-                    return RecordBytes(bytes: record)
+                    return record
                 })
         }
     }

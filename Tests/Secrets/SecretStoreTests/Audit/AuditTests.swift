@@ -65,7 +65,7 @@ struct AuditTests {
         #expect(try state.store.auditDebts(of: node, limit: 9).isEmpty)
     }
 
-    @Test("a call is found by its request, in memory or in the files, with whether its outcome is known")
+    @Test("a call is found by its request, with whether its outcome is known, and only while a file has it")
     func finding() throws {
         let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())
         let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) { 0 }
@@ -73,13 +73,12 @@ struct AuditTests {
         let calls = [(AuditKind.write, AuditOutcome.ok), (.write, .unknown), (.act, .ok)].map { AuditRecord(AuditFields($0, "X").with($1), at: 1) }
         for call in calls { #expect(try trail.append(call, on: loop).wait()) }
         trail.close()
-        #expect(trail.recentWrites.withLock { $0 } == [calls[0].request])
 
-        let asked = (calls.map(\.request) + [calls[0].request, .random()]).map { (id: $0, after: UInt64(0)) }
-        for _ in 0..<2 {
-            #expect(try trail.find(asked) == [calls[0].request: true, calls[1].request: false, calls[2].request: true])
-            #expect(trail.recentWrites.withLock { $0.isEmpty })
-        }
+        let asked = Set(calls.map(\.request) + [.random()])
+        #expect(try trail.find(asked, after: 0) == [calls[0].request: true, calls[1].request: false, calls[2].request: true])
+        #expect(try trail.find(asked, after: 2) == [calls[2].request: true])
+        try FileManager.default.removeItem(atPath: path)
+        #expect(try trail.find(asked, after: 0).isEmpty)
     }
 
     @Test("a field of any length is read as it was added", arguments: [0, 1, 127, 128, 20_000])
