@@ -40,7 +40,7 @@ extension AccountSecrets {
         }
     }
 
-    /// Proposes a command. The outcome comes when it is durable and applied.
+    /// Proposes a command. The outcome comes when it is durable and applied. A call with an ``audit`` record must wait for it.
     ///
     /// - Parameter owner: The account of what it touches, if that is another one.
     package func propose(_ command: Command, in owner: AccountID? = nil) -> Reply<Outcome> {

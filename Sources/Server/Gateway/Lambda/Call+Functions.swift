@@ -52,11 +52,12 @@ extension Call {
         return arn
     }
 
-    /// For tidying up, which is done whatever has become of the caller's rights.
-    var withoutPermit: Call {
-        var call = self
-        call.secrets.permit = nil
-        return call
+    /// Proposes what is done whatever has become of the caller's rights, and waits for nothing. So it is no part of the call's record, which may be
+    /// on disk before this is in the log.
+    func tidyUp(_ command: FunctionCommand) {
+        var secrets = secrets
+        (secrets.permit, secrets.audit) = (nil, nil)
+        _ = secrets.propose(.function(command))
     }
 
     /// Runs a query that sees everything that was acknowledged before this call, and what the call itself has written.

@@ -58,7 +58,7 @@ struct FunctionCode: InputStructure {
             return try Reply<LambdaFunction>.result { () throws(APIError) in
                 try Self.put(zip, as: id, from: 0, call).flatMap { _ throws(APIError) in try store(give) }
             }.map { result throws(APIError) in
-                if case .failure = result { _ = try call.withoutPermit.propose(.dropUpload(id)) }
+                if case .failure = result { call.tidyUp(.dropUpload(id)) }
                 return try result.get()
             }
         }

@@ -72,7 +72,7 @@ enum Invoke: FunctionOperation {
                 return result
             }.map { result throws(APIError) in
                 // If this is lost, the invocation ends at its deadline.
-                _ = try call.withoutPermit.propose(.forget(key))
+                call.tidyUp(.forget(key))
                 if let claim { return result ?? .failure("Runtime.Unknown", "The runner '\(claim.runner)' has not reported in time.") }
                 throw APIError(.lambda(.conflict), "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
             }
