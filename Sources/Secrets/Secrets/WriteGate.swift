@@ -24,7 +24,7 @@ struct OpenWrite: Sendable {
 /// The writes of one event loop on their way to the log. Those that came in the same turn of the loop go together, and come back together.
 ///
 /// So they share what costs most: each wake-up of a thread, each message, and each sync of the log and of the audit trail. A write that comes alone
-/// waits for nothing.
+/// waits for nothing, and neither does a refusal.
 ///
 /// Belongs to its event loop.
 final class WriteGate {
@@ -49,11 +49,12 @@ final class WriteGate {
     private func send() {
         guard !gathering.isEmpty else { return }
         let writes = exchange(&gathering, with: [])
-        let results = Results(count: writes.count)
+        let outcomes = Outcomes(awaiting: writes.count)
         log.propose(together: writes.map(\.mutation)) { [eventLoop] place, result in
-            guard let all = results.add(result, at: place) else { return }
+            if case .failure = result { writes[place].conclude(result) }
+            guard let all = outcomes.add(try? result.get(), at: place) else { return }
             eventLoop.execute {
-                for (place, result) in all { writes[place].conclude(result) }
+                for (place, outcome) in all { writes[place].conclude(.success(outcome)) }
             }
         }
     }
@@ -63,20 +64,24 @@ final class WriteGate {
 extension WriteGate: Sendable {}
 
 /// Of writes that went together. Safe from any thread.
-private final class Results: Sendable {
-    typealias Known = [(place: Int, result: Result<Outcome, ProposalFailure>)]
+private final class Outcomes: Sendable {
+    typealias Known = [(place: Int, outcome: Outcome)]
 
-    private let count: Int
-    private let known = Mutex(Known())
+    private let state: Mutex<(awaitedCount: Int, known: Known)>
 
-    init(count: Int) { self.count = count }
+    init(awaiting count: Int) {
+        var known = Known()
+        known.reserveCapacity(count)
+        state = Mutex((count, known))
+    }
 
+    /// - Parameter outcome: Nil for a write that has failed.
     /// - Returns: All of them, with the last.
-    func add(_ result: Result<Outcome, ProposalFailure>, at place: Int) -> Known? {
-        known.withLock { known in
-            known.reserveCapacity(count)
-            known.append((place, result))
-            return known.count == count ? known : nil
+    func add(_ outcome: Outcome?, at place: Int) -> Known? {
+        state.withLock { state in
+            if let outcome { state.known.append((place, outcome)) }
+            state.awaitedCount -= 1
+            return state.awaitedCount == 0 ? state.known : nil
         }
     }
 }

@@ -51,4 +51,25 @@ struct WriteGateTests {
         }
         #expect(log.sizes.withLock { $0 } == sizes)
     }
+
+    @Test("a refusal does not wait for a write that hangs")
+    func refusal() async throws {
+        let held = Mutex<(@Sendable () -> Void)?>(nil)
+        let service = try TestService { log in
+            InterposedLog(log) { mutation, _, goOn in
+                guard mutation.command == .createAccount else { return .overloaded }
+                held.withLock { $0 = goOn }
+                return nil
+            }
+        }
+        let secrets = service.services.secrets.account(.nobody, at: service.now, on: service.eventLoop)
+        let replies = try await service.eventLoop.submit { (secrets.propose(.createAccount), secrets.propose(.migrate)) }.get()
+        guard case (.later(let slow), .later(let refused)) = replies else {
+            Issue.record("a write is answered before the log has it")
+            return
+        }
+        await #expect(throws: SecretsFailure.log(.overloaded)) { try await refused.get() }
+        held.withLock { $0 }?()
+        #expect(try await slow.get() == .done)
+    }
 }
