@@ -24,7 +24,7 @@ struct OpenWrite: Sendable {
 /// The writes of one event loop on their way to the log. Those that came in the same turn of the loop go together, and come back together.
 ///
 /// So they share what costs most: each wake-up of a thread, each message, and each sync of the log and of the audit trail. A write that comes alone
-/// waits for nothing, and neither does a refusal.
+/// waits for nothing, and neither does one that the log refuses.
 ///
 /// Belongs to its event loop.
 final class WriteGate {
