@@ -8,6 +8,9 @@ import Testing
 
 @testable import Gateway
 
+/// One that no other account gets.
+private func outcome(for account: AccountID) -> Outcome { SecretName("\(account)").map { .failed(.secretAlreadyExists($0)) } ?? .done }
+
 /// Notes how many writes come together, and answers them last first: those for an odd account with a refusal.
 private final class GroupLog: ReplicatedLog {
     let sizes = Mutex<[Int]>([])
@@ -21,7 +24,7 @@ private final class GroupLog: ReplicatedLog {
         sizes.withLock { $0.append(mutations.count) }
         Task {
             for (place, mutation) in mutations.enumerated().reversed() {
-                completion(place, mutation.account.rawValue.isMultiple(of: 2) ? .success(.done) : .failure(.overloaded))
+                completion(place, mutation.account.rawValue.isMultiple(of: 2) ? .success(outcome(for: mutation.account)) : .failure(.overloaded))
             }
         }
     }
@@ -39,14 +42,14 @@ struct WriteGateTests {
         let (cluster, now, eventLoop) = (service.services.secrets, service.now, service.eventLoop)
         let replies = try await eventLoop.submit { accounts.map { cluster.account($0, at: now, on: eventLoop).propose(.createAccount) } }.get()
         for (number, reply) in replies.enumerated() {
-            guard case .later(let outcome) = reply else {
+            guard case .later(let answer) = reply else {
                 Issue.record("write \(number) is answered before the log has it")
                 continue
             }
             if number.isMultiple(of: 2) {
-                #expect(try await outcome.get() == .done)
+                #expect(try await answer.get() == outcome(for: accounts[number]))
             } else {
-                await #expect(throws: SecretsFailure.log(.overloaded)) { try await outcome.get() }
+                await #expect(throws: SecretsFailure.log(.overloaded)) { try await answer.get() }
             }
         }
         #expect(log.sizes.withLock { $0 } == sizes)
