@@ -109,7 +109,7 @@ def test_the_log_leads_to_the_same_state(left: Any) -> None:
 
     def hashed() -> dict | None:
         row: dict = status(node.binary, node)["nodes"][0]
-        return row if row["state_hash_index"] == ENTRIES else None
+        return row if row.get("state_hash_index") == ENTRIES else None
 
     assert wait_for(hashed, START_SECONDS, "the log to be applied")["state_hash"] == told["state_hash"]
 
