@@ -13,6 +13,7 @@ from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
 from support.node import Node, new_name, new_token
+from support.operator import conclave
 from support.waiting import wait_for
 from support.wire import Closed
 
@@ -145,6 +146,8 @@ def test_a_leader_that_cannot_write_steps_aside_and_a_lost_node_is_missed(tmp_pa
         block(leader)
         wait_for(lambda: call(leader) == 503 and metrics(leader)["conclave_audit_failing"], 60, "a refusal")
         wait_for(lambda: cluster.leader() is not leader, 60, "another leader")
+        status = conclave("cluster", "status", "--data-dir", leader.data)
+        assert status.returncode == 1 and f"Node {number} cannot write its audit trail" in status.stdout
         # This act is in no trail, and its node never comes back.
         wait_for(lambda: run(leader, "account", "create").returncode == 0, 60, "an account")
         wait_until_anchored(leader)

@@ -1,6 +1,7 @@
 """`conclave dev`, as somebody types it who has just installed the program."""
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
@@ -28,12 +29,12 @@ TOOLS = Path(sys.executable).parent
 class Dev:
     """A running `conclave dev`, and what it shows."""
 
-    def __init__(self, scratch: Path, *arguments: object) -> None:
+    def __init__(self, scratch: Path, *arguments: object, **environment: str) -> None:
         self.scratch = scratch
         self.shown = scratch / "shown"
         with open(self.shown, "wb") as shown:
             self.process = subprocess.Popen(
-                [executable(), "dev", *map(str, arguments)], env=plain_environment(TMPDIR=str(scratch)), stdin=subprocess.DEVNULL,
+                [executable(), "dev", *map(str, arguments)], env=plain_environment(TMPDIR=str(scratch), **environment), stdin=subprocess.DEVNULL,
                 stdout=shown, stderr=shown)
         wait_for(lambda: "Ctrl-C" in self.text or self.process.poll() is not None, START_SECONDS, "the lines to paste")
         assert self.process.poll() is None, self.text
@@ -77,10 +78,10 @@ class Dev:
 def dev(tmp_path: Path) -> Iterator[Callable[..., Dev]]:
     started: list = []
 
-    def start(*arguments: object) -> Dev:
+    def start(*arguments: object, **environment: str) -> Dev:
         scratch = tmp_path / f"dev-{len(started)}"
         scratch.mkdir()
-        started.append(Dev(scratch, *arguments))
+        started.append(Dev(scratch, *arguments, **environment))
         return started[-1]
 
     yield start
@@ -139,6 +140,21 @@ def test_a_directory_is_used_again(dev: Callable[..., Dev], tmp_path: Path) -> N
     assert "something to hide" in second.shell(second.lines[0], "aws secretsmanager get-secret-value --secret-id my/first")
     assert second.end(signal.SIGHUP) == 0
     assert (directory / "us-east-1" / "node-3" / "data" / "keyring").exists()
+
+
+def test_an_audit_trail_goes_on_until_somebody_says_otherwise(dev: Callable[..., Dev], tmp_path: Path) -> None:
+    directory = tmp_path / "cluster"
+
+    def trails(*arguments: object, **environment: str) -> list:
+        running = dev("--directory", directory, "--no-runner", *arguments, **environment)
+        status = conclave("cluster", "status", "--data-dir", running.environment_file.parent / "node-1" / "data", "--format", "json")
+        assert running.end() == 0
+        return [node.get("audit") for node in json.loads(status.stdout)["nodes"]]
+
+    assert trails() == ["off"]
+    assert trails(CONCLAVE_AUDIT="true") == ["on"]
+    assert trails("--nodes", 2) == ["on", "on"]
+    assert trails(CONCLAVE_AUDIT="false") == ["off", "off"]
 
 
 def test_nodes_find_each_other_again_or_do_not_start(dev: Callable[..., Dev], tmp_path: Path) -> None:

@@ -47,6 +47,19 @@ struct StatusTests {
         #expect(AdminDesk.health(view, [NodeID(1), NodeID(2)], rows) == expected)
     }
 
+    @Test(
+        "the status names the nodes that put no calls on record, if others do",
+        arguments: [
+            (["off", "off"], "lost.\n"), (["on", "on"], "lost.\n"), (["on", nil], "lost.\n"),
+            (["on", "off"], "lost.\nNode 2 keeps no audit trail, and others do. Set audit to true there, and restart it.\n"),
+            (["failing", "on"], "lost.\nNode 1 cannot write its audit trail. Its log says why.\n"),
+        ] as [([String?], String)])
+    func trails(states: [String?], end: String) {
+        var rows = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
+        (rows[0].audit, rows[1].audit) = (states[0], states[1])
+        #expect(text(rows, .healthy, toleratedLosses: 1).hasSuffix(end))
+    }
+
     @Test("the status says whether an upgrade is held", arguments: [(false, "an upgrade is under way."), (true, "an upgrade is held.")])
     func upgrade(isHeld: Bool, expected: String) {
         var node = row(1, "leader", leader: 1)

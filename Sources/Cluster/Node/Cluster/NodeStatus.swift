@@ -33,6 +33,8 @@ package struct NodeStatus: Codable, Sendable {
     package var heard: [UInt64]?
     /// ``Rekeying/since`` of the phase in which the node is, once it has done its part of it.
     package var rekeyedThrough: UInt64?
+    /// Of its audit trail: `off`, `on` or `failing`. Older programs do not tell.
+    package var audit: String?
 
     func encode() -> [UInt8] {
         // Numbers, texts and arrays of them always encode.

@@ -1,3 +1,4 @@
+internal import AuditTrail
 internal import ClusterIdentity
 internal import Logging
 internal import NIOCore
@@ -23,6 +24,7 @@ extension PeerDesk {
         status.upgradeHold = hold.latest
         status.rekeyedThrough = rekeyedThrough
         status.heard = freshStatuses().map(\.id)
+        status.audit = configuration.node.trail.map { $0.isFailing ? "failing" : "on" } ?? "off"
         return status
     }
 

@@ -174,7 +174,7 @@ struct AdminDesk: Sendable {
                 diskFreeBytes: status?.diskFreeByteCount, diskLow: status?.isDiskLow,
                 certificateDays: status.map { Int(($0.certificateNotAfter - now) / 86_400) }, version: status?.version ?? record.version,
                 levelMax: status?.levelMax,
-                state: record.state == .active ? "active" : "leaving", stateHash: hash?.hash, stateHashIndex: hash?.index)
+                state: record.state == .active ? "active" : "leaving", stateHash: hash?.hash, stateHashIndex: hash?.index, audit: status?.audit)
         }
         let health = Self.health(view, voters, rows)
         let keys = try KeysReport(member, store: snapshots.store, view)
@@ -190,6 +190,7 @@ struct AdminDesk: Sendable {
         guard let leader = view.leader else { return .degraded }
         let isWell = rows.allSatisfy { row in
             row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active" && (row.certificateDays ?? 99) >= 3
+                && row.audit != "failing"
         }
         return isWell && view.all.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
     }

@@ -53,7 +53,7 @@ struct AdminResult: Codable, Sendable {
 struct ClusterStatus: Codable, Sendable {
     enum Health: String, Codable, Sendable {
         case healthy
-        /// Something wants attention: a node is away or short of space, or no leader is elected yet.
+        /// Something wants attention: a node is away, is short of space or cannot write its audit trail, or no leader is elected yet.
         case degraded
         case noQuorum = "no quorum"
     }
@@ -80,6 +80,8 @@ struct ClusterStatus: Codable, Sendable {
         var state: String
         var stateHash: String?
         var stateHashIndex: UInt64?
+        /// See ``NodeStatus/audit``.
+        var audit: String?
     }
 
     private enum CodingKeys: String, CodingKey {

@@ -13,7 +13,19 @@ enum ClusterTable {
         let leader = status.leader.map { "node \($0)" } ?? "none"
         return TextTable.text(heads, rows)
             + "\nCluster \(status.clusterID), region \(status.region): \(status.health.rawValue). Leader: \(leader). \(UpgradeReport(status).summary)\n"
-            + outlook(status) + (status.keys?.sentence.map { $0 + "\n" } ?? "")
+            + outlook(status) + (status.keys?.sentence.map { $0 + "\n" } ?? "") + unrecorded(status.nodes)
+    }
+
+    /// Nodes that put no calls on record, in a cluster that is meant to.
+    private static func unrecorded(_ rows: [ClusterStatus.Row]) -> String {
+        let isAudited = rows.contains { $0.audit == "on" || $0.audit == "failing" }
+        return rows.map { row in
+            switch row.audit {
+            case "failing": "Node \(row.id) cannot write its audit trail. Its log says why.\n"
+            case "off" where isAudited: "Node \(row.id) keeps no audit trail, and others do. Set audit to true there, and restart it.\n"
+            default: ""
+            }
+        }.joined()
     }
 
     /// What a node does, in an operator's words.

@@ -147,7 +147,7 @@ struct LocalCluster {
         var count = 0
         for index in nodes.indices where nodes[index].directory.holdsNode && nodes[index].process == nil {
             try nodes[index].chooseAddresses(&ports)
-            try nodes[index].start(isTied: isTied)
+            try launch(index)
             count += 1
         }
         if count > 0 { report("started \(count) of them") }
@@ -166,7 +166,7 @@ struct LocalCluster {
         try nodes[index].chooseAddresses(&ports)
         var peers: [String] = []
         for member in nodes where member.directory.holdsNode { peers.append(try member.address(.peers)) }
-        try nodes[index].start(LocalNode.Invitation(peers: peers.joined(separator: ","), token: token), isTied: isTied)
+        try launch(index, LocalNode.Invitation(peers: peers.joined(separator: ","), token: token))
         let node = nodes[index]
         try await wait(for: [node]) { node.hasServed }
         report("node \(number) joined")
@@ -176,7 +176,7 @@ struct LocalCluster {
     ///
     /// - Returns: Whether it serves.
     mutating func start(only number: Int) async throws -> Bool {
-        try nodes[number - 1].start(isTied: isTied)
+        try launch(number - 1)
         let node = nodes[number - 1]
         let hasMajority = 2 * nodes.count(where: { $0.process != nil }) > nodes.count
         try await wait(for: [node]) {
@@ -200,6 +200,15 @@ struct LocalCluster {
             let place = ["--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle", authoritiesFile]
             try await runner.run(with: place + options)
         } catch { FileHandles.say("no runner of functions was started, so no secret rotates: \(error)") }
+    }
+
+    /// Starts the process of a node. A cluster that has an audit trail goes on with it unless it is told not to: a shell that has lost the variable
+    /// must not bring a node back that answers without a record.
+    private mutating func launch(_ index: Int, _ invitation: LocalNode.Invitation? = nil) throws {
+        let hasTrail = nodes.contains { access($0.directory.auditDirectory, F_OK) == 0 }
+        let told = ["audit"] + (isTied ? [] : ["config"])
+        let goesOn = hasTrail && told.allSatisfy { Variables.text(Variables.name(of: $0)) == nil }
+        try nodes[index].start(invitation, isTied: isTied, settings: goesOn ? ["--audit", "true"] : [])
     }
 
     // MARK: Waiting
@@ -249,7 +258,7 @@ struct LocalCluster {
                 case .stopped: FileHandles.say("\(name) was stopped, and stays so until the next start")
                 case .failed(let how) where nodes[index].hasServed:
                     FileHandles.say("\(name) was ended \(how), and is started again")
-                    try nodes[index].start(isTied: isTied)
+                    try launch(index)
                 case .failed: FileHandles.say(nodes[index].obituary)
                 }
             }

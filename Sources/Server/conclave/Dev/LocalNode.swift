@@ -96,9 +96,11 @@ struct LocalNode: Sendable {
 
     /// Starts its process.
     ///
-    /// - Parameter isTied: Whether it ends with this process.
-    mutating func start(_ invitation: Invitation? = nil, isTied: Bool) throws {
-        var arguments = ["serve", "--data-dir", directory.path]
+    /// - Parameters:
+    ///   - isTied: Whether it ends with this process.
+    ///   - settings: Further options of `conclave serve`.
+    mutating func start(_ invitation: Invitation? = nil, isTied: Bool, settings: [String]) throws {
+        var arguments = ["serve", "--data-dir", directory.path] + settings
         for listener in Listener.allCases { arguments += ["--" + listener.rawValue, try address(listener)] }
         if let invitation { arguments += ["--join", invitation.peers] }
         // It makes the file when it serves.

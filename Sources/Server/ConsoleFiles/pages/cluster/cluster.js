@@ -22,6 +22,7 @@ const ROLES = {
   recovering: ["Repairs its log", "warn"],
   retired: ["Removed", "warn"],
 };
+const TRAILS = { on: ["On"], off: ["Off", "warn"], failing: ["Cannot be written", "bad"] };
 
 export async function clusterPage() {
   const follows = checkbox({ checked: true });
@@ -53,11 +54,13 @@ function nodesCard(cluster) {
   ];
   const known = (value, show) => (value === undefined ? "–" : show(value));
   const flagged = (text, warning) => (warning ? badge(`${text}, ${warning}`, "bad") : text);
+  const isAudited = cluster.nodes.some((node) => node.audit && node.audit !== "off");
   const columns = {
     Node: (node) => [h("strong", `Node ${node.id}`), h("small", node.api_address)],
     Role: (node) => h(".row", role(node), node.state !== "active" && badge("Leaving", "warn")),
     "Entries behind": (node) => known(node.lag, String),
     Version: (node) => node.version,
+    ...(isAudited && { "Audit trail": (node) => known(node.audit, (state) => badge(...(TRAILS[state] ?? [state]))) }),
     "Disk free": (node) => known(node.disk_free_bytes, (bytes) => flagged(`${(bytes / 2 ** 30).toFixed(1)} GiB`, node.disk_low && "low")),
     Certificate: (node) =>
       known(node.certificate_days, (days) => flagged(`${count(days, "day")} left`, days < CERTIFICATE_DAYS_MIN && "not renewed")),
