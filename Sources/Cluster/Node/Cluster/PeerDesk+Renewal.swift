@@ -22,9 +22,7 @@ extension PeerDesk {
 
     /// Once a second.
     func renewIfDue() {
-        guard !isRenewing, let certificate = try? Certificate(pem: identity.certificatePEM),
-            CertificateRenewal.isDue(certificate, now: WallClock.seconds)
-        else { return }
+        guard !isRenewing, let certificate, CertificateRenewal.isDue(certificate, now: WallClock.seconds) else { return }
         guard let renewal else { return publishNextKey(after: certificate) }
         let unaware = activeNodes(before: renewal.published)
         if unaware.isEmpty || CertificateRenewal.isUrgent(certificate, now: WallClock.seconds) { return use(renewal.identity) }

@@ -18,8 +18,7 @@ extension PeerDesk {
     func status() -> NodeStatus {
         var status = NodeStatus(
             node.board.facts, id: node.id, diskFreeByteCount: node.freeByteCount, isDiskLow: node.isDiskLow,
-            certificateNotAfter: (try? Certificate(pem: identity.certificatePEM).notAfter) ?? 0, version: configuration.version,
-            stateHashes: hashes.all)
+            certificateNotAfter: certificate?.notAfter ?? 0, version: configuration.version, stateHashes: hashes.all)
         status.levelMax = configuration.node.raft.featureLevelMax
         status.upgradeHold = hold.latest
         status.rekeyedThrough = rekeyedThrough

@@ -22,7 +22,9 @@ final class PeerDesk: PeerSender {
     let configuration: ClusterMember.Configuration
     let fatal: @Sendable (String) -> Void
     private let ended: @Sendable (String) -> Void
-    var identity: NodeIdentity
+    var identity: NodeIdentity { didSet { certificate = try? Certificate(pem: identity.certificatePEM) } }
+    /// That of ``identity``. Several looks a second go at it, and to read it takes longer than any of them.
+    private(set) var certificate: Certificate?
     var identityFile: String { configuration.identityFile }
     var apiAddress: NodeAddress?
     private(set) var peerAddress: NodeAddress?
@@ -68,6 +70,7 @@ final class PeerDesk: PeerSender {
         self.fatal = fatal
         self.ended = ended
         identity = configuration.identity
+        certificate = try? Certificate(pem: identity.certificatePEM)
         hold = try KeptHold(path: configuration.upgradeHoldFile)
         claim = IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max))
         admission = PeerAdmission(clusterID: identity.clusterID, ownNode: node.id)
