@@ -36,6 +36,17 @@ def test_changes_are_commands_that_work_on_a_node(console, node):
     console.sees(f"Node {words[words.index('--to') + 1]}, term")
 
 
+def test_a_node_without_its_audit_trail_stands_out(console, node, cluster, revive):
+    other = next(each for each in cluster.nodes if each is not node)
+    other.stop()
+    other.start(same_port=True, options=["--audit", "false"])
+    try:
+        console.load("cluster").sign_in().sees("Audit trail")
+        expect(console.page.get_by_text("Off", exact=True)).to_have_count(1)
+    finally:
+        other.stop()
+
+
 def test_one_node_after_the_other_is_killed(window, cluster, revive, sm, name):
     value = new_value()
     sm.create_secret(Name=name, SecretString=value)
