@@ -51,6 +51,9 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
         say(f"{nodes} node(s) with and without an audit trail, from round {first + 1} of {rounds}")
         with ExitStack() as stack:
             clusters = {is_on: start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in rates}
+            # Not counted: the first read of each secret is a long one, and a new trail fills its reserve.
+            for cluster in clusters.values():
+                load(cluster, reads)
             turns = [is_on for number in range(first, min(first + ROUNDS_PER_PROCESS, rounds)) for is_on in (number % 2 == 0, number % 2 == 1)]
             for is_on in turns:
                 rates[is_on].append(load(clusters[is_on], reads).requests_per_second)

@@ -75,11 +75,13 @@ class Door:
 class Conclave:
     name = "Conclave"
 
-    def __init__(self, folder: Path, stack: ExitStack) -> None:
+    def __init__(self, folder: Path, stack: ExitStack, program: Path | None = None) -> None:
+        """`program`: the executable of another release."""
         folder.mkdir()
         network = DirectNetwork()
         stack.callback(network.remove)
-        self.cluster = Cluster(folder, "", Program(executable(REPOSITORY)), network, stack, images=False, throttles=False, true_clocks=True)
+        self.cluster = Cluster(
+            folder, "", Program(program or executable(REPOSITORY)), network, stack, images=False, throttles=False, true_clocks=True)
         self.cluster.start(NODES, lambda words: None)
         told = json.loads(self.cluster.clients_file.read_text())
         self._signer = Signer(told["access_key_id"], told["secret_access_key"], told["region"])

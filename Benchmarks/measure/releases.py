@@ -1,15 +1,18 @@
-"""What a request costs the processor, beside the release before this one: two nodes, the same load, in turns.
+"""Beside the release before this one, under the same load, in turns: what a request costs the processor of one node, and how fast three are read.
 
 The processor's time differs by a tenth from hour to hour on a machine that others use, so the goal is one for instructions."""
 from __future__ import annotations
 
+import shutil
 import statistics
 import subprocess
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 
 from support.node import REPOSITORY, Node
 
+from .clusters import FOLLOWER, LEADER, Conclave
 from .instructions import measure_instructions
 from .load import CONNECTIONS, secrets_for_puts, signed_puts, value, wrk
 from .table import Table, say
@@ -40,7 +43,30 @@ def measure_releases(table: Table, place: Path, loops: int, rounds: int, seconds
     finally:
         for node in nodes:
             node.end()
+    measure_cluster_reads(table, place / "clusters", Path(old), loops, rounds, seconds)
     measure_instructions(table, place, [nodes[0].binary, old])
+
+
+def measure_cluster_reads(table: Table, place: Path, old: Path, threads: int, rounds: int, seconds: int) -> None:
+    def rate(side: Conclave, role: str) -> float:
+        request = side.read(role, is_stale=False)
+        return wrk(side.url(role), [request], place, again=True, seconds=seconds, threads=threads, pids=side.pids).requests_per_second
+
+    rates: dict[str, list[tuple[float, float]]] = {LEADER: [], FOLLOWER: []}
+    for number in range(rounds):
+        say(f"reads of three nodes, round {number + 1} of {rounds}")
+        place.mkdir()
+        with ExitStack() as stack:
+            sides = [Conclave(place / "new", stack), Conclave(place / "old", stack, old)]
+            for role, pairs in rates.items():
+                taken = {side: rate(side, role) for side in (sides if number % 2 == 0 else sides[::-1])}
+                pairs.append((taken[sides[0]], taken[sides[1]]))
+        shutil.rmtree(place)
+    for role, pairs in rates.items():
+        ours, theirs = (statistics.median(side) for side in zip(*pairs))
+        ratio = statistics.median(new / former for new, former in pairs)
+        what = f"3 nodes: linearizable reads on {role}, {CONNECTIONS} clients: requests/s; peer the release before this one"
+        table.add(what, f"{ours:,.0f}", f"{theirs:,.0f}", f"{ratio:.3f}", ">= 1", ratio >= 1)
 
 
 def in_new_process(node: Node, cost: Callable[[Node, Path, int, int], float], place: Path, loops: int, seconds: int) -> float:
