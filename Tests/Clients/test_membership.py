@@ -115,6 +115,7 @@ def test_an_address_that_nobody_can_dial_is_not_announced(own_node, address):
         return [row["api_address"] for row in status(own_node)[1]["nodes"] if row["api_address"].startswith("node-1.example.org:")]
 
     port = wait_for(announced, START_SECONDS, "the registry to know where clients find the node")[0].rpartition(":")[2]
+    wait_for((own_node.data / "address").exists, START_SECONDS, "the file with the address")
     assert (own_node.data / "address").read_text().strip() == f"0.0.0.0:{port}"
 
 

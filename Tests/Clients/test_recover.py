@@ -36,8 +36,7 @@ def test_a_majority_that_answers_is_not_overruled(cluster):
     assert "another process runs" in refusal(recover(running))
     stopped.stop()
     # A plan waits for the others for some seconds only.
-    wait_for(lambda: plan(stopped)["answering"] == [1, 2], START_SECONDS, "both others to answer")
-    found = plan(stopped)
+    found = wait_for(lambda: (seen := plan(stopped))["answering"] == [1, 2] and seen, START_SECONDS, "both others to answer")
     assert "majority" in found["obstacle"] and not found["is_recovered"]
     assert "majority" in refusal(recover(stopped, "--accept-data-loss"))
     stopped.start(same_port=True)

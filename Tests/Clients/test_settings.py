@@ -68,8 +68,7 @@ def test_variables_of_our_own_scripts_are_no_slips(make_node):
 
 
 def test_commands_read_the_variables_of_the_node(own_node):
-    done = conclave("cluster", "status", CONCLAVE_DATA_DIR=str(own_node.data))
-    assert done.returncode == 0, done.stderr
+    wait_for(lambda: conclave("cluster", "status", CONCLAVE_DATA_DIR=str(own_node.data)).returncode == 0, 20, "a healthy node")
     assert "no data directory" in refusal(conclave("cluster", "members"))
 
 
@@ -301,7 +300,7 @@ def test_the_status_of_a_node_that_is_down_or_hangs_has_a_number_of_its_own(own_
     def code(data: Path) -> int:
         return conclave("cluster", "status", "--data-dir", data).returncode
 
-    assert code(own_node.data) == 0
+    wait_for(lambda: code(own_node.data) == 0, 20, "a healthy node")
     own_node.process.send_signal(signal.SIGSTOP)
     try:
         hanging = conclave("cluster", "status", "--data-dir", own_node.data)

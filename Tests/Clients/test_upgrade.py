@@ -77,11 +77,12 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
         assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, "0.7.0"}
     assert "nothing to do" in upgrade(first, "--activate")
     load.goes_on()
+    # A node has a hash from the first 64th entry after its start on.
+    wait_for(lambda: all("state_hash" in row for row in status(new, last)["nodes"]), START_SECONDS, "each node to hash its state", every=0.2)
     load.end()
+    wait_for(lambda: len({row.get("state_hash", row["id"]) for row in status(new, last)["nodes"]}) == 1, START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
     assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (6, ["0.7.0"] * 3)
-    hashes = {row["state_hash_index"]: row["state_hash"] for row in seen["nodes"]}
-    assert all(hashes[row["state_hash_index"]] == row["state_hash"] for row in seen["nodes"])
 
 
 @pytest.mark.timeout(300)
