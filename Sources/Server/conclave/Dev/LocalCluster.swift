@@ -221,6 +221,9 @@ struct LocalCluster {
         let members = nodes.filter(\.directory.holdsNode)
         try await wait(for: members) {
             guard members.allSatisfy(\.hasServed), let status = try? first.status().status else { return false }
+            if let mute = status.nodes.first(where: { $0.audit == "failing" }) {
+                throw SettingsError(description: "node \(mute.id) cannot write its audit trail; its log in '\(folder)' says why")
+            }
             guard let full = status.nodes.first(where: { $0.diskLow == true }) else { return status.health == .healthy || isEnough(status) }
             throw SettingsError(
                 description:
