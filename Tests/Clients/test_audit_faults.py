@@ -1,6 +1,7 @@
 """The audit trail when files are changed, nodes die, disks fill and sinks hang."""
 from __future__ import annotations
 
+import json
 import os
 import shutil
 from concurrent.futures import ThreadPoolExecutor
@@ -133,6 +134,11 @@ def block(node):
     return obstacle
 
 
+def all_follow(node):
+    seen = json.loads(run(node, "cluster", "status").stdout)
+    return "leader" in seen and all(row.get("leader") == seen["leader"] for row in seen["nodes"])
+
+
 def test_a_leader_that_cannot_write_steps_aside_and_a_lost_node_is_missed(tmp_path):
     cluster = Cluster(tmp_path, options=AUDITED)
     try:
@@ -146,6 +152,8 @@ def test_a_leader_that_cannot_write_steps_aside_and_a_lost_node_is_missed(tmp_pa
         block(leader)
         wait_for(lambda: call(leader) == 503 and metrics(leader)["conclave_audit_failing"], 60, "a refusal")
         wait_for(lambda: cluster.leader() is not leader, 60, "another leader")
+        # Until all follow the new leader, the cluster is degraded whatever its trails do.
+        wait_for(lambda: all_follow(leader), 60, "all to follow the new leader")
         status = conclave("cluster", "status", "--data-dir", leader.data)
         assert status.returncode == 1 and f"Node {number} cannot write its audit trail" in status.stdout
         # This act is in no trail, and its node never comes back.

@@ -17,7 +17,7 @@ from support.load import Load
 from support.node import START_SECONDS, Node, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
-from support.release import LEFT, unpack
+from support.release import LEFT, has_one_state, unpack
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.timeout(400)
@@ -157,7 +157,7 @@ def test_the_leader_is_killed_in_the_middle_of_the_rewrap_and_nodes_join(cluster
     assert len({tuple(Keys(node.data).names) for node in cluster.nodes}) == 1 and "domain/1" not in Keys(late.data).names
     for _ in range(64):
         assert late.call("TagResource", {"SecretId": "many/0/0", "Tags": [{"Key": "k", "Value": new_token()}]}).status == 200
-    wait_for(lambda: len({row.get("state_hash", row["id"]) for row in status(late)["nodes"]}) == 1, START_SECONDS, "one state", every=0.2)
+    wait_for(lambda: has_one_state(status(late)), START_SECONDS, "one state", every=0.2)
     assert count_values(late, "many/") == 2_000
 
     # The snapshot from the middle has both sets of keys, and the rotation goes on in it.

@@ -11,7 +11,7 @@ from support.cluster import STATUS_SECONDS, Cluster
 from support.load import Load
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
-from support.release import previous, status
+from support.release import has_one_state, previous, status
 from support.waiting import wait_for
 
 
@@ -80,7 +80,7 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     # A node has a hash from the first 64th entry after its start on.
     wait_for(lambda: all("state_hash" in row for row in status(new, last)["nodes"]), START_SECONDS, "each node to hash its state", every=0.2)
     load.end()
-    wait_for(lambda: len({row.get("state_hash", row["id"]) for row in status(new, last)["nodes"]}) == 1, START_SECONDS, "one state", every=0.2)
+    wait_for(lambda: has_one_state(status(new, last)), START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
     assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (6, ["0.7.0"] * 3)
 

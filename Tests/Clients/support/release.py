@@ -51,6 +51,12 @@ def status(executable: str, node: Node) -> dict:
     return answer
 
 
+def has_one_state(seen: dict) -> bool:
+    """Whether every node of a status has hashed its state, and all hashes are the same."""
+    hashes = {row.get("state_hash") for row in seen["nodes"]}
+    return len(hashes) == 1 and None not in hashes
+
+
 # ---------------------------------------------------------------- making one
 
 

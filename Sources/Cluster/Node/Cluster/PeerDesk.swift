@@ -23,7 +23,7 @@ final class PeerDesk: PeerSender {
     let fatal: @Sendable (String) -> Void
     private let ended: @Sendable (String) -> Void
     var identity: NodeIdentity { didSet { certificate = try? Certificate(pem: identity.certificatePEM) } }
-    /// That of ``identity``. Several looks a second go at it, and to read it takes longer than any of them.
+    /// That of ``identity``, parsed once: each status and each check for a renewal needs it.
     private(set) var certificate: Certificate?
     var identityFile: String { configuration.identityFile }
     var apiAddress: NodeAddress?
