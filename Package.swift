@@ -49,6 +49,7 @@ let package = Package(
             .systemLibrary(name: "CPostgreSQL"),
             .systemLibrary(name: "CMariaDB"),
             .target(name: "CZlib", linkerSettings: [.linkedLibrary(":libz.a")]),
+            .target(name: "CZstd", linkerSettings: [.linkedLibrary(":libzstd.a")]),
             .target(name: "Threads", dependencies: ["CLinux"], swiftSettings: strict),
             .target(name: "Files", swiftSettings: strict),
             .target(name: "ByteCodec", swiftSettings: spans),
@@ -69,7 +70,9 @@ let package = Package(
         // Secrets: what they agree on.
         folder("Sources/Secrets", [
             .target(name: "Keyring", dependencies: ["ByteCodec", "Files", "OpenSSL"], swiftSettings: strict),
-            .target(name: "AuditTrail", dependencies: ["ByteCodec", "CZlib", "Files", "OpenSSL", "Threads", nioCore, logging], swiftSettings: strict),
+            .target(
+                name: "AuditTrail", dependencies: ["ByteCodec", "CZlib", "CZstd", "Files", "OpenSSL", "Threads", nioCore, logging],
+                swiftSettings: strict),
             .target(name: "SecretStore", dependencies: ["AuditTrail", "Raft", "Requests", "ByteCodec", "LMDB", "Keyring", "OpenSSL", "Threads", "Files", logging], swiftSettings: strict),
             .target(name: "Secrets", dependencies: ["AuditTrail", "SecretStore", "Requests", "ByteCodec", "Keyring", "OpenSSL", nioCore, logging], swiftSettings: strict),
         ]),

@@ -31,8 +31,10 @@ def component(name: str, version: str, licence: str, url: str) -> dict[str, Any]
 
 def bill(version: str, swift: str) -> dict[str, Any]:
     (zlib,) = re.findall(r'#define ZLIB_VERSION "(.+)"', Path("/usr/include/zlib.h").read_text())
+    zstd = ".".join(re.findall(r"#define ZSTD_VERSION_(?:MAJOR|MINOR|RELEASE) +(\d+)", Path("/usr/include/zstd.h").read_text()))
     runtime = [
         {**component("zlib", zlib, "Zlib", ""), "purl": f"pkg:generic/zlib@{zlib}"},
+        {**component("zstd", zstd, "BSD-3-Clause", ""), "purl": f"pkg:generic/zstd@{zstd}"},
         component("swift", swift, "Apache-2.0 WITH Swift-exception", "github.com/swiftlang/swift"),
         component("swift-foundation-icu", swift, "Unicode-3.0", "github.com/swiftlang/swift-foundation-icu"),
     ]
@@ -49,6 +51,7 @@ def licences() -> str:
     for name in listed():
         checkout = ROOT / ".build" / "checkouts" / name.split("/")[1]
         texts += [f"{name}: {file.name}\n\n{file.read_text()}" for kind in ("LICENSE*", "NOTICE*") for file in checkout.glob(kind)]
+    texts.append(f"zstd\n\n{Path('/usr/share/doc/libzstd-dev/copyright').read_text()}")
     return f"\n{'-' * 80}\n".join(texts)
 
 

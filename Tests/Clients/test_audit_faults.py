@@ -15,6 +15,7 @@ from support.cluster import Cluster
 from support.disk import small_file_system
 from support.node import Node, new_name, new_token
 from support.operator import conclave
+from support.release import has_one_state, status
 from support.waiting import wait_for
 from support.wire import Closed
 
@@ -69,6 +70,7 @@ def test_each_change_is_found_at_its_record(audited):
     packed = file.with_suffix(".packed")
     assert first_bad(audited) == []
     content = packed.read_bytes()
+    assert content.startswith(b"conclave-packed2")
     overwrite(packed, content[:80] + bytes(8))
     assert first_bad(audited) == [1] and len(records(audited, "--action", "ListSecrets")) == 20
     packed.unlink()
@@ -88,7 +90,7 @@ def test_an_older_copy_stays_found_while_the_trail_grows_over_it(audited):
 
 
 def write_until_killed(node):
-    """The ids of the requests that were answered."""
+    """The ids of the requests that were answered. They are enough for anchors that go along with the writes."""
     answered = []
 
     def work():
@@ -103,7 +105,7 @@ def write_until_killed(node):
         for _ in range(8):
             pool.submit(work)
         try:
-            wait_for(lambda: len(answered) > 200, 60, "some load")
+            wait_for(lambda: len(answered) > 600, 60, "some load")
         finally:
             node.kill()
     return answered
@@ -119,6 +121,26 @@ def test_after_a_kill_each_answer_and_each_write_has_one_record(audited):
     there = sorted(audited.client().get_paginator("list_secrets").paginate().search("SecretList[].Name"))
     wait_for(lambda: sorted(made(audited)) == there, 60, "a record for each secret", every=0.3)
     assert first_bad(audited) == []
+
+
+def test_a_busy_follower_pays_its_debts_and_leaves_each_write_one_record(tmp_path):
+    cluster = Cluster(tmp_path, options=AUDITED)
+    try:
+        leader, (follower, _) = cluster.start().leader_and_others()
+        answered = write_until_killed(follower)
+        there = sorted(leader.client().get_paginator("list_secrets").paginate().search("SecretList[].Name"))
+        follower.start()
+        wait_for(lambda: run(leader, "audit", "search").returncode == 0, 60, "the follower to answer")
+        wait_for(lambda: sorted(made(leader)) == there, 60, "a record for each secret", every=0.3)
+        assert set(answered) <= {record["requestID"] for record in records(leader)}
+        # A node has a hash from the first 64th entry after its start on.
+        client = leader.client()
+        for _ in range(64):
+            client.create_secret(Name=new_name())
+        wait_for(lambda: has_one_state(status(leader.binary, leader)), 60, "one state", every=0.2)
+        assert [verdict["state"] for verdict in verdicts(leader)] == ["intact"] * 3
+    finally:
+        cluster.end()
 
 
 def end_file(node):
@@ -154,8 +176,8 @@ def test_a_leader_that_cannot_write_steps_aside_and_a_lost_node_is_missed(tmp_pa
         wait_for(lambda: cluster.leader() is not leader, 60, "another leader")
         # Until all follow the new leader, the cluster is degraded whatever its trails do.
         wait_for(lambda: all_follow(leader), 60, "all to follow the new leader")
-        status = conclave("cluster", "status", "--data-dir", leader.data)
-        assert status.returncode == 1 and f"Node {number} cannot write its audit trail" in status.stdout
+        shown = conclave("cluster", "status", "--data-dir", leader.data)
+        assert shown.returncode == 1 and f"Node {number} cannot write its audit trail" in shown.stdout
         # This act is in no trail, and its node never comes back.
         wait_for(lambda: run(leader, "account", "create").returncode == 0, 60, "an account")
         wait_until_anchored(leader)

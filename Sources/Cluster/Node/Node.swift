@@ -134,7 +134,18 @@ package final class Node: ReplicatedLog {
     }
 
     package func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
-        submit(mutations.indices.compactMap { place in open(mutations[place], onlyIn: nil) { completion(place, $0) } })
+        let anchor = openAnchor()
+        let ids = mutations.indices.compactMap { place in open(mutations[place], onlyIn: nil) { completion(place, $0) } }
+        submit(anchor.map { [$0] + ids } ?? ids)
+    }
+
+    /// An anchor for the ``Receipts`` that have gathered. It goes with other writes: alone it would cost a round through the cluster.
+    private func openAnchor() -> ProposalID? {
+        guard let trail = settings.trail, board.featureLevel >= .eighth, let (requests, former) = trail.receipts.takeBatch() else { return nil }
+        let head = trail.head
+        let anchor = AnchorTrail(of: id, from: former, to: head, loss: nil, paid: requests.map { AuditDebt.Key(node: id, request: $0) })
+        let mutation = Mutation(account: .nobody, at: WallClock.now, keyTerm: keyring.currentTerm, command: .anchorTrail(anchor))
+        return open(mutation, onlyIn: nil) { trail.receipts.endTurn(at: (try? $0.get()) == .done ? head : nil) }
     }
 
     /// - Parameter term: The log takes the mutation from the leader of that term alone.

@@ -17,9 +17,9 @@ package struct Retention: Sendable {
 /// Housekeeping. It waits for the disk; one thread at a time.
 extension Trail {
     /// Compresses the files that are closed, and fills the reserve.
-    package func pack() throws {
+    package func pack(with packing: Packing) throws {
         for file in try directory.files(through: head.count).dropLast() where directory.packedByteCount(of: file) == nil {
-            try directory.pack(file, at: clock())
+            try directory.pack(file, with: packing, at: clock())
         }
         try directory.reserve()
     }

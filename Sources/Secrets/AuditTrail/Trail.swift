@@ -43,6 +43,7 @@ package final class Trail: Sendable {
     private static let recordByteCountMax = 512 << 10
 
     package let failureMode: FailureMode
+    package let receipts = Receipts()
     /// How many records there were when this process began, and when that was.
     package let opening: (count: UInt64, time: Int64)
 

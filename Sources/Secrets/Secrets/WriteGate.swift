@@ -15,6 +15,7 @@ struct OpenWrite: Sendable {
         switch result {
         case .success(let outcome):
             audit?.add { $0.add(outcome, of: mutation.command) }
+            if case .failed = outcome {} else { audit?.isOwed = true }
             promise.succeed(outcome)
         case .failure(let failure): promise.fail(SecretsFailure.log(failure))
         }

@@ -1,5 +1,4 @@
 internal import ByteCodec
-internal import CZlib
 internal import Files
 internal import FoundationEssentials
 internal import Glibc
@@ -13,14 +12,13 @@ struct TrailFile {
 }
 
 /// The files of one node's trail. `N.records` begins with record N, and becomes `N.packed` when it is closed:
-/// `conclave-packed1 | length (4) | summary | zlib stream`. `spare-N` is reserved space.
+/// `name of the packing (16) | length (4) | summary | compressed stream`. `spare-N` is reserved space.
 ///
 /// Safe from any thread. Everything here waits for the disk.
 final class TrailDirectory: Sendable {
     /// Of a file of records: what a search unpacks at a time.
     static let fileByteCount = 4 << 20
     private static let spareCount = 4
-    private static let packedMagic = Array("conclave-packed1".utf8)
 
     let path: String
     let key: HMACKey
@@ -51,24 +49,19 @@ final class TrailDirectory: Sendable {
     /// Of a damaged file, what can be read; nothing of one that is gone.
     func content(of file: TrailFile) throws -> FileContent {
         if let plain = try OpenFile(path(file.first, "records")) { return FileContent(file: file, bytes: try plain.read(Self.fileByteCount)) }
-        let stream = try openPacked(file).map { try $0.rest.read(min($0.rest.status.st_size, 2 * Self.fileByteCount)) } ?? []
-        let bytes = [UInt8](unsafeUninitializedCapacity: Self.fileByteCount) { buffer, count in
-            var length = uLongf(Self.fileByteCount)
-            // After an error, too, the length says how far it came; whether that is all, the chain says.
-            uncompress(buffer.baseAddress, &length, stream, uLong(stream.count))
-            count = Int(length)
-        }
-        return FileContent(file: file, bytes: bytes)
+        guard let (packing, _, rest) = try openPacked(file) else { return FileContent(file: file, bytes: []) }
+        let stream = try rest.read(min(rest.status.st_size, 2 * Self.fileByteCount))
+        return FileContent(file: file, bytes: packing.unpack(stream, byteCountMax: Self.fileByteCount))
     }
 
     /// Nil unless the file is packed, and its summary untouched.
     func summary(of file: TrailFile) throws -> FileSummary? { try openPacked(file).flatMap { FileSummary(decoding: $0.summary, for: file, key) } }
 
-    private func openPacked(_ file: TrailFile) throws -> (summary: [UInt8], rest: OpenFile)? {
+    private func openPacked(_ file: TrailFile) throws -> (packing: Packing, summary: [UInt8], rest: OpenFile)? {
         guard let packed = try OpenFile(path(file.first, "packed")), case let head = try packed.read(20), head.count == 20,
-            head.starts(with: Self.packedMagic)
+            let packing = Packing(rawValue: String(decoding: head.prefix(16), as: UTF8.self))
         else { return nil }
-        return (try packed.read(min(head.withUnsafeBytes { Int($0.number(at: 16) as UInt32) }, Self.fileByteCount)), packed)
+        return (packing, try packed.read(min(head.withUnsafeBytes { Int($0.number(at: 16) as UInt32) }, Self.fileByteCount)), packed)
     }
 
     /// Nil for a file that is still to be packed.
@@ -123,7 +116,7 @@ final class TrailDirectory: Sendable {
     }
 
     /// Compresses a closed file as it is, with whatever damage it has.
-    func pack(_ file: TrailFile, at time: Int64) throws {
+    func pack(_ file: TrailFile, with packing: Packing, at time: Int64) throws {
         let content = try content(of: file)
         var plainCount = content.bytes.count
         let zeros = [UInt8](repeating: 0, count: 4_096)
@@ -132,14 +125,10 @@ final class TrailDirectory: Sendable {
         {
             plainCount -= zeros.count
         }
-        var length = compressBound(uLong(plainCount))
-        let stream = try [UInt8](unsafeUninitializedCapacity: Int(length)) { buffer, count in
-            guard compress2(buffer.baseAddress, &length, content.bytes, uLong(plainCount), Z_BEST_SPEED) == Z_OK else {
-                throw FileFailure(operation: .write, path: path(file.first, "packed"), errno: ENOMEM)
-            }
-            count = Int(length)
+        guard let stream = content.bytes.withUnsafeBytes({ packing.pack($0.part(0, plainCount)) }) else {
+            throw FileFailure(operation: .write, path: path(file.first, "packed"), errno: ENOMEM)
         }
-        var bytes = Self.packedMagic
+        var bytes = Array(packing.rawValue.utf8)
         bytes.write(field: FileSummary(of: content, streamByteCount: Int64(stream.count), at: time).encode(for: file, key), length: .uint32)
         bytes += stream
         try DurableFile.write(bytes.span.bytes, to: path(file.first, "packed"))

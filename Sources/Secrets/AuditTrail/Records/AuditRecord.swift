@@ -38,12 +38,19 @@ package final class OpenRecord: Sendable {
     @TaskLocal package static var current: OpenRecord?
 
     private let state: Mutex<AuditRecord>
+    private let hasWritten = Atomic(false)
 
     package init(_ record: consuming AuditRecord) { state = Mutex(copy record) }
 
     package var record: AuditRecord { state.withLock { $0 } }
 
     package func add(_ body: (inout AuditFields) -> Void) { state.withLock { body(&$0.fields) } }
+
+    /// Whether the call has changed the state, which keeps this record until the trail has it. See ``Receipts``.
+    package var isOwed: Bool {
+        get { hasWritten.load(ordering: .relaxed) }
+        set { hasWritten.store(newValue, ordering: .relaxed) }
+    }
 }
 
 /// 128 bits, shown as a UUID.
@@ -60,14 +67,14 @@ package struct AuditID: Hashable, Codable, Sendable, CustomStringConvertible {
     }
 
     init(_ bytes: UnsafeRawBufferPointer) { self.init(high: bytes.number(at: 0), low: bytes.number(at: 8)) }
-    init(from reader: inout ByteReader) throws(DecodingFailure) { self.init(try reader.take(16)) }
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self.init(try reader.take(16)) }
 
     package static func random() -> AuditID {
         let bits = SecureRandom.identifier()
         return AuditID(high: bits.high, low: bits.low)
     }
 
-    func write(to bytes: inout [UInt8]) { bytes.write(UInt128(high) << 64 | UInt128(low)) }
+    package func write(to bytes: inout some ByteWriter) { bytes.write(UInt128(high) << 64 | UInt128(low)) }
 
     package var description: String {
         var text = [UInt8](capacity: 36)

@@ -23,11 +23,15 @@ package struct AnchorTrail: Equatable, Sendable {
     let former: ChainHead
     let head: ChainHead
     let loss: ClosedRange<UInt64>?
+    /// Those of calls stand last.
     let paid: [AuditDebt.Key]
 
     package init(of node: NodeID, from former: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?, paid: [AuditDebt.Key]) {
-        (self.node, self.former, self.head, self.loss, self.paid) = (node, former, head, loss, paid)
+        (self.node, self.former, self.head, self.loss, self.paid) = (node, former, head, loss, paid.filter { !$0.isOfCall } + paid.filter(\.isOfCall))
     }
+
+    /// Then it is a command of ``FeatureLevel/eighth``, with a tag of its own and a second list.
+    var paysCalls: Bool { paid.last?.isOfCall ?? false }
 }
 
 extension AuditAnchor {
@@ -60,20 +64,17 @@ extension AnchorTrail {
         former.write(to: &bytes)
         head.write(to: &bytes)
         bytes.write(optional: loss) { $0.write(range: $1) }
-        bytes.write(list: paid) {
-            $0.write($1.node.raw)
-            $0.write($1.index)
-        }
+        bytes.write(list: paid.filter { !$0.isOfCall }) { $1.write(to: &$0) }
+        if paysCalls { bytes.write(list: paid.filter(\.isOfCall)) { $1.write(to: &$0) } }
         return bytes
     }
 
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
-        self.init(
-            of: NodeID(try reader.number()), from: try ChainHead(from: &reader), to: try ChainHead(from: &reader),
-            loss: try reader.optional { reader throws(DecodingFailure) in try reader.range() },
-            paid: try reader.list(max: Self.paidMax) { reader throws(DecodingFailure) in
-                AuditDebt.Key(node: NodeID(try reader.number()), index: try reader.number())
-            })
+    init(from reader: inout ByteReader, paysCalls: Bool) throws(DecodingFailure) {
+        (node, former, head) = (NodeID(try reader.number()), try ChainHead(from: &reader), try ChainHead(from: &reader))
+        loss = try reader.optional { reader throws(DecodingFailure) in try reader.range() }
+        let ofEntries = try reader.debts(ofCalls: false)
+        paid = paysCalls ? ofEntries + (try reader.debts(ofCalls: true)) : ofEntries
+        guard self.paysCalls == paysCalls else { throw .unknownValue }
     }
 }
 
@@ -89,5 +90,9 @@ extension ByteReader {
         let (first, last) = (try number(UInt64.self), try number(UInt64.self))
         guard first <= last else { throw .unknownValue }
         return first...last
+    }
+
+    fileprivate mutating func debts(ofCalls: Bool) throws(DecodingFailure) -> [AuditDebt.Key] {
+        try list(max: AnchorTrail.paidMax) { reader throws(DecodingFailure) in try AuditDebt.Key(from: &reader, isOfCall: ofCalls) }
     }
 }

@@ -39,10 +39,23 @@ package final class Origin: Equatable, Sendable {
 /// The records that a node owes for a mutation. They enter the state with the change itself, and leave it when they are in an anchored trail: so
 /// no crash, and no loss of a node, leaves a change without its record.
 package struct AuditDebt: Sendable {
+    /// `1 | node | index (8)`, or `1 | node | request (16)`.
     package struct Key: Hashable, Sendable {
+        enum Subject: Hashable {
+            /// The index of a mutation in the log.
+            case entry(UInt64)
+            /// From ``FeatureLevel/eighth`` on, a debt without acts goes by its call's request: who has written that record can pay without a look
+            /// at the state. Of several mutations of one call it is the last, which knows most.
+            case call(AuditID)
+        }
+
         let node: NodeID
-        /// Of the mutation, in the log.
-        let index: UInt64
+        let subject: Subject
+
+        init(node: NodeID, index: UInt64) { (self.node, subject) = (node, .entry(index)) }
+        package init(node: NodeID, request: AuditID) { (self.node, subject) = (node, .call(request)) }
+
+        var isOfCall: Bool { if case .call = subject { true } else { false } }
 
         static func prefix(_ node: NodeID) -> ShortBytes {
             ShortBytes {
@@ -52,9 +65,32 @@ package struct AuditDebt: Sendable {
         }
 
         var bytes: ShortBytes {
-            var bytes = Self.prefix(node)
-            bytes.write(index)
-            return bytes
+            ShortBytes {
+                $0.write(UInt8(1))
+                write(to: &$0)
+            }
+        }
+
+        /// Without the first byte.
+        func write(to bytes: inout some ByteWriter) {
+            bytes.write(node.raw)
+            switch subject {
+            case .entry(let index): bytes.write(index)
+            case .call(let request): request.write(to: &bytes)
+            }
+        }
+
+        init(from reader: inout ByteReader, isOfCall: Bool) throws(DecodingFailure) {
+            node = NodeID(try reader.number())
+            subject = isOfCall ? .call(try AuditID(from: &reader)) : .entry(try reader.number())
+        }
+
+        init(decoding bytes: RawSpan) throws(DecodingFailure) {
+            let isOfCall = bytes.byteCount > 17
+            self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+                try reader.expect(UInt8(1))
+                return try Key(from: &reader, isOfCall: isOfCall)
+            }
         }
     }
 
@@ -80,5 +116,17 @@ package struct AuditDebt: Sendable {
             key: key, recordCount: try reader.number(),
             call: try reader.optional { reader throws(DecodingFailure) in try AuditRecord(from: &reader) },
             acts: try reader.list { reader throws(DecodingFailure) in try AuditRecord(from: &reader) })
+    }
+}
+
+extension AuditDebt {
+    init(_ key: Key, _ origin: Origin, for outcome: Outcome, of command: Command, acts: [AuditRecord]) {
+        let call = origin.call.map { asked in
+            var fields = AuditFields(capacity: asked.fields.bytes.count + 320)
+            fields.add(asked.fields)
+            fields.add(outcome, of: command)
+            return AuditRecord(fields, at: asked.time, request: asked.request)
+        }
+        self.init(key: key, recordCount: origin.recordCount, call: call, acts: acts)
     }
 }

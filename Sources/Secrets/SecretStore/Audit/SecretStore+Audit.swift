@@ -13,15 +13,14 @@ extension SecretStore {
         }
     }
 
-    /// The oldest ones.
+    /// Those that go by their entries come first, the oldest before the others.
     package func auditDebts(of node: NodeID, limit: Int) throws -> [AuditDebt] {
         try environment.read { txn in
             var (debts, row) = ([AuditDebt](), [UInt8]())
             try tables.audit.raw.forEach(prefix: AuditDebt.Key.prefix(node).span.bytes, in: txn) { key, sealed in
                 guard debts.count < limit else { return .stop }
-                guard let index = StateKeys.number(decoding: key.extracting(last: 8)) else { throw StoreError.corrupted(table: tables.audit.name) }
                 try keyring.openRecord(sealed, table: tables.audit.name, key: key, into: &row)
-                let place = AuditDebt.Key(node: node, index: index)
+                let place = try AuditDebt.Key(decoding: key)
                 debts.append(try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditDebt.read(place, from: &reader) })
                 return .continue
             }

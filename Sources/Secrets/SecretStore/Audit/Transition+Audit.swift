@@ -13,22 +13,29 @@ extension Transition {
         anchor.head = command.head
         if let loss = command.loss { anchor.losses = anchor.losses.prefix(AuditAnchor.lossesMax - 1) + [loss] }
         try seal(tables.audit, key: AuditAnchor.key(command.node).span.bytes, in: &txn) { anchor.write(to: &$0) }
-        for key in command.paid { try delete(tables.audit, key: key.bytes.span.bytes, in: &txn) }
+        for key in command.paid { try remove(debt: key, in: &txn) }
         return .done
     }
 
     /// After a command that was not refused.
     mutating func leaveDebt(of origin: Origin, for outcome: Outcome, in txn: inout WriteTransaction) throws {
         noteCommand(outcome)
-        guard origin.call != nil || !acts.isEmpty else { return }
-        let call = origin.call.map { asked in
-            var fields = AuditFields(capacity: asked.fields.bytes.count + 320)
-            fields.add(asked.fields)
-            fields.add(outcome, of: mutation.command)
-            return AuditRecord(fields, at: asked.time, request: asked.request)
+        if mutation.level >= .eighth, acts.isEmpty, let call = origin.call {
+            let key = AuditDebt.Key(node: origin.node, request: call.request)
+            deferred.debts[key] = .init(origin: origin, command: mutation.command, outcome: outcome, index: index, keyTerm: position.keyTerm)
+            // The key alone: the row follows from the entry and its outcome.
+            record(.put, tables.audit, key.bytes.span.bytes, RawSpan())
+        } else if origin.call != nil || !acts.isEmpty {
+            let debt = AuditDebt(AuditDebt.Key(node: origin.node, index: index), origin, for: outcome, of: mutation.command, acts: acts)
+            try seal(tables.audit, key: debt.key.bytes.span.bytes, in: &txn) { debt.write(to: &$0) }
         }
-        let debt = AuditDebt(key: AuditDebt.Key(node: origin.node, index: index), recordCount: origin.recordCount, call: call, acts: acts)
-        try seal(tables.audit, key: debt.key.bytes.span.bytes, in: &txn) { debt.write(to: &$0) }
+    }
+
+    private mutating func remove(debt: AuditDebt.Key, in txn: inout WriteTransaction) throws {
+        let key = debt.bytes
+        // A call with several mutations may be in both places.
+        let (wasDeferred, wasStored) = (deferred.debts.removeValue(forKey: debt) != nil, try tables.audit.raw.delete(key.span.bytes, in: &txn))
+        if wasDeferred || wasStored { record(.delete, tables.audit, key.span.bytes, RawSpan()) }
     }
 
     /// An act of the service's own.
@@ -77,6 +84,8 @@ extension Transition {
     }
 
     private mutating func noteCommand(_ outcome: Outcome) {
+        // Most writes are these, and the pair below is a copy.
+        if case .version = outcome { return }
         switch (mutation.command, outcome) {
         case (.cluster(.admitNode(_, let new)), .node(let id)): note("NodeJoined", ["node": "\(id)", "address": "\(new.peerAddress)"])
         case (.pods(.admit(let pod)), .node(let id)): note("NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.lost?.description])

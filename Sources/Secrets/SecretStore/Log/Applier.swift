@@ -256,6 +256,8 @@ private struct ApplyLoop: ~Copyable {
     private unowned let owner: Applier
 
     private var transaction: WriteTransaction?
+    /// What the transaction still lacks.
+    private var deferred = DeferredDebts()
     private var lastCommitted: UInt64
     /// Applied since others were last told how far the state is.
     private var sinceAnnounced = 0
@@ -316,7 +318,7 @@ private struct ApplyLoop: ~Copyable {
         var isUncommitted = true
         do {
             var open = if let open = transaction.take() { open } else { try stateMachine.environment.beginWrite() }
-            outcome = try stateMachine.apply(entry, in: &open)
+            outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
             if entry.index % Applier.hashInterval == 0 { owner.tellHash(try stateMachine.stateHash(in: open), at: entry.index) }
             transaction = consume open
         } catch let error as LMDBError {
@@ -347,11 +349,12 @@ private struct ApplyLoop: ~Copyable {
 
     private mutating func commit() throws {
         while !uncommitted.isEmpty, !isAbandoned {
-            guard let open = transaction.take() else { preconditionFailure("what is not committed was applied in an open transaction") }
-            do throws(LMDBError) {
+            do {
+                guard var open = transaction.take() else { preconditionFailure("what is not committed was applied in an open transaction") }
+                try stateMachine.store(deferred, in: &open)
                 try open.commit()
                 didCommit()
-            } catch {
+            } catch let error as LMDBError {
                 _ = try recover(from: error)
             }
         }
@@ -435,10 +438,12 @@ private struct ApplyLoop: ~Copyable {
     private mutating func applyAgain() throws -> [(mutation: Mutation, outcome: Outcome)] {
         var outcomes: [(Mutation, Outcome)] = []
         var open = try stateMachine.environment.beginWrite()
+        deferred = DeferredDebts()
         for entry in uncommitted {
-            let outcome = try stateMachine.apply(entry, in: &open)
+            let outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
             if case .mutation(let mutation) = entry.content, let outcome { outcomes.append((mutation, outcome)) }
         }
+        try stateMachine.store(deferred, in: &open)
         transaction = consume open
         return outcomes
     }

@@ -52,7 +52,10 @@ package protocol ReplicatedStateMachine: Sendable {
     ///
     /// - Parameter term: Raft's, of the entry; 0 in a log without terms.
     /// - Throws: `LMDBError`; the transaction must then be aborted.
-    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction) throws -> Outcome
+    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction, deferring: DeferredDebts) throws
+        -> Outcome
+    /// Writes what `apply` has put off, before the commit.
+    func store(_ deferred: DeferredDebts, in transaction: inout WriteTransaction) throws
     /// Applies an entry that moves the position and changes nothing else.
     func passNoop(at index: UInt64, term: UInt64, in transaction: inout WriteTransaction) throws
     /// Applies an entry that changes who belongs to the cluster, or its level.
@@ -89,9 +92,9 @@ extension SecretStore: ReplicatedStateMachine {
 
 extension ReplicatedStateMachine {
     /// - Returns: The outcome of a mutation.
-    func apply(_ entry: Applier.Entry, in transaction: inout WriteTransaction) throws -> Outcome? {
+    func apply(_ entry: Applier.Entry, in transaction: inout WriteTransaction, deferring deferred: DeferredDebts) throws -> Outcome? {
         switch entry.content {
-        case .mutation(let mutation): return try apply(mutation, at: entry.index, term: entry.term, in: &transaction)
+        case .mutation(let mutation): return try apply(mutation, at: entry.index, term: entry.term, in: &transaction, deferring: deferred)
         case .sealed: preconditionFailure("entries are opened before they are applied")
         case .noop: try passNoop(at: entry.index, term: entry.term, in: &transaction)
         case .membership(let encoded, let level): try passMembership(encoded, level: level, at: entry.index, term: entry.term, in: &transaction)

@@ -62,7 +62,8 @@ extension Command {
         case .migrate: .second
         case .changeIdentities: .fourth
         case .region(.deliver(_, _, let copies)): copies.contains(where: \.isAboutRead) ? .seventh : .fifth
-        case .backups, .pods, .region, .rotation, .function, .anchorTrail: .fifth
+        case .anchorTrail(let command): command.paysCalls ? .eighth : .fifth
+        case .backups, .pods, .region, .rotation, .function: .fifth
         case .changeKeys, .changeSecretKey, .seals, .accountReplica, .rekey: .sixth
         }
     }

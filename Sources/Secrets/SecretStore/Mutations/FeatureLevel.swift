@@ -23,7 +23,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
     /// The releases that brought the levels, in their order.
-    private static let releases = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"]
+    private static let releases = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"]
 
     /// What the first release knows.
     package static let first = Self(rawValue: 0)
@@ -40,8 +40,10 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static let sixth = Self(rawValue: 5)
     /// A primary knows when its replicas were last read.
     package static let seventh = Self(rawValue: 6)
+    /// A node pays the audit debt of a call by naming its request.
+    package static let eighth = Self(rawValue: 7)
     /// The highest that this program knows.
-    package static let newest = seventh
+    package static let newest = eighth
 
     // MARK: Releases
 

@@ -103,6 +103,7 @@ private enum CommandTag: UInt8 {
     case changeSecretKey = 25
     case accountReplica = 28
     case rekey = 26
+    case anchorTrailWithCalls = 29
 }
 
 extension ByteWriter {
@@ -173,7 +174,7 @@ extension ByteWriter {
             write(CommandTag.pods)
             write(command)
         case .anchorTrail(let command):
-            write(CommandTag.anchorTrail)
+            write(command.paysCalls ? CommandTag.anchorTrailWithCalls : .anchorTrail)
             write(raw: command.encode())
         case .migrate: write(CommandTag.migrate)
         case .seals(let command):
@@ -316,7 +317,8 @@ extension ByteReader {
         case .createAccount: return .createAccount
         case .cluster: return .cluster(try clusterCommand())
         case .pods: return .pods(try podsCommand())
-        case .anchorTrail: return .anchorTrail(try AnchorTrail(from: &self))
+        case .anchorTrail: return .anchorTrail(try AnchorTrail(from: &self, paysCalls: false))
+        case .anchorTrailWithCalls: return .anchorTrail(try AnchorTrail(from: &self, paysCalls: true))
         case .migrate: return .migrate
         case .seals: return .seals(try sealCommand())
         case .backups: return .backups(try backupCommand())

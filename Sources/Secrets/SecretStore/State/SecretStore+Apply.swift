@@ -16,9 +16,14 @@ extension SecretStore {
     /// - Parameters:
     ///   - index: Position in the log, above that of the last applied entry.
     ///   - term: Raft term of the entry, not below that of the last applied entry.
+    ///   - deferred: What `txn` still lacks. Store it before the commit.
     /// - Returns: The answer to the proposer; a refusal by the rules of the domain is ``Outcome/failed(_:)``.
     /// - Throws: `LMDBError`, `KeyringError` or ``StoreError``: the transaction must be aborted then.
-    package func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in txn: inout WriteTransaction) throws -> Outcome {
+    package func apply(
+        _ mutation: Mutation, at index: UInt64, term: UInt64, in txn: inout WriteTransaction, deferring deferred: DeferredDebts
+    ) throws -> Outcome {
+        // These go through the rows, and retire the keys that the debts would be sealed under.
+        if case .rekey = mutation.command { try store(deferred, in: &txn) }
         let position = try position(in: txn)
         if mutation.keyTerm < position.keyTerm, mutation.keyTerm < (try rekeying(in: txn).oldestTerm) {
             // As on a node that cannot open it any more: see `RetiredEntry`.
@@ -27,7 +32,7 @@ extension SecretStore {
         }
         var memory = ApplyMemory()
         applyMemory.withLock { swap(&memory, &$0) }
-        var transition = Transition(self, mutation, at: index, term: term, from: position, with: consume memory)
+        var transition = Transition(self, mutation, at: index, term: term, from: position, with: consume memory, deferring: deferred)
         let outcome: Outcome
         switch Limits.proposalMemory.verdict(on: try self.outcome(of: mutation.id, in: txn), basis: mutation.basis, at: index) {
         case .repeated(let first):
@@ -43,9 +48,12 @@ extension SecretStore {
 
     private func keep(_ memory: ApplyMemory) { applyMemory.withLock { $0 = memory } }
 
-    /// Applies a mutation of a log without terms, as tests have it; see ``apply(_:at:term:in:)``.
-    package func apply(_ mutation: Mutation, at index: UInt64, in txn: inout WriteTransaction) throws -> Outcome {
-        try apply(mutation, at: index, term: 0, in: &txn)
+    /// The same with nothing left to store; see ``apply(_:at:term:in:deferring:)``.
+    package func apply(_ mutation: Mutation, at index: UInt64, term: UInt64 = 0, in txn: inout WriteTransaction) throws -> Outcome {
+        let deferred = DeferredDebts()
+        let outcome = try apply(mutation, at: index, term: term, in: &txn, deferring: deferred)
+        try store(deferred, in: &txn)
+        return outcome
     }
 
     /// The outcome of a proposal that was applied not long ago.

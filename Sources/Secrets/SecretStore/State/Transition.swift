@@ -17,7 +17,8 @@ struct ApplyMemory: Sendable {
 /// One step of the state machine: applies one mutation at one log index inside a write transaction.
 ///
 /// Every change goes through ``put(_:key:value:in:)``, ``seal(_:key:plaintext:in:)`` and ``delete(_:key:in:)``, which also feed the running state
-/// hash: `SHA-256(previous hash || index || term || every change in order)`. The slices `Transition+….swift` hold one family of commands each.
+/// hash: `SHA-256(previous hash || index || term || every change in order)`. Only ``DeferredDebts`` come into the hash before they come into their
+/// table. The slices `Transition+….swift` hold one family of commands each.
 ///
 /// Nobody copies it, but it is not `~Copyable`: to check that, the compiler goes through every member of every command in each method, for minutes.
 struct Transition {
@@ -32,17 +33,22 @@ struct Transition {
     var memory: ApplyMemory
     /// For the ``AuditDebt`` of this step.
     var acts: [AuditRecord] = []
+    let deferred: DeferredDebts
     /// The number of a secret that was seen to name none in another account, so that a write looks only once.
     var unlinkedSecret: UInt64?
     /// Changes so far. A command that is refused has made none.
     private(set) var changeCount = 0
 
-    private enum Change: UInt8 {
+    enum Change: UInt8 {
         case put = 1
         case delete = 2
     }
 
-    init(_ store: SecretStore, _ mutation: Mutation, at index: UInt64, term: UInt64, from position: MachinePosition, with memory: ApplyMemory) {
+    init(
+        _ store: SecretStore, _ mutation: Mutation, at index: UInt64, term: UInt64, from position: MachinePosition, with memory: ApplyMemory,
+        deferring deferred: DeferredDebts
+    ) {
+        self.deferred = deferred
         self.store = store
         self.mutation = mutation
         self.index = index
@@ -91,7 +97,8 @@ struct Transition {
         record(.delete, table, key, RawSpan())
     }
 
-    private mutating func record(_ change: Change, _ table: StateTable, _ key: RawSpan, _ value: RawSpan) {
+    /// Feeds the hash.
+    mutating func record(_ change: Change, _ table: StateTable, _ key: RawSpan, _ value: RawSpan) {
         let header = ShortBytes {
             $0.write(change.rawValue)
             $0.write(table.name)

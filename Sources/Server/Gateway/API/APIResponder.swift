@@ -151,6 +151,7 @@ package final class APIResponder: Responder {
         let refusal: Refusal? = if case .failure(let error) = result { Refusal(error) } else { nil }
         guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else { return .now(response(result, exchange)) }
         return .after(written) { [self] isWritten in
+            if isWritten, case .success = result { recorder.didRecord(exchange) }
             if isWritten || recorder.trail.failureMode == .carryOn { return response(result, exchange) }
             if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
             return response(.failure(APIError.unrecorded), exchange)

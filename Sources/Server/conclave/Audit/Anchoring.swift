@@ -13,7 +13,7 @@ struct Anchoring: Sendable {
     private let trail: Trail
     private let member: ClusterMember
     private let store: SecretStore
-    /// The last anchor that this process has set.
+    /// The last anchor that this process is known to have set.
     private(set) var anchored = ChainHead.empty
     /// Debts that are in the trail, and still in the state.
     private var paid: Set<AuditDebt.Key> = []
@@ -23,17 +23,23 @@ struct Anchoring: Sendable {
     /// - Returns: The records that were found lost, and whether more debts wait.
     mutating func step() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
         let own = member.node.id
+        let receipts = trail.receipts.take()
+        if member.node.board.featureLevel >= .eighth { paid.formUnion(receipts.map { AuditDebt.Key(node: own, request: $0) }) }
         // The leader writes what nodes owe that are gone for ever.
         let gone = member.node.board.facts.role == .leader ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
         for node in [own] + gone where !trail.isFailing { try await pay(for: node) }
+        var certain = try await trail.receipts.takeTurn()
+        defer { trail.receipts.endTurn(at: certain) }
+        if let certain { anchored = certain }
         // If this node's state is behind, the command is refused.
-        let former = try store.auditAnchor(of: own).head
+        let former = try certain ?? store.auditAnchor(of: own).head
         let loss = former == anchored ? nil : try await blocking { [trail] in try trail.loss(against: former) }
         let (head, keys) = (trail.head, Array(paid.prefix(AnchorTrail.paidMax)))
-        guard head != anchored || !keys.isEmpty,
-            try await member.change(.anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, paid: keys))) == .done
+        guard head != anchored || !keys.isEmpty else { return (nil, false) }
+        certain = nil
+        guard try await member.change(.anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, paid: keys))) == .done
         else { return (nil, false) }
-        anchored = head
+        (anchored, certain) = (head, head)
         paid.subtract(keys)
         return (loss, keys.count > AnchorTrail.paidMax / 2)
     }
@@ -47,7 +53,7 @@ struct Anchoring: Sendable {
         paid.formUnion(keys)
     }
 
-    /// The debts that are paid once these records are written. Nearly all are of calls that have written their own.
+    /// The debts that are paid once these records are written. Most are of calls that have written their own.
     private func due(from node: NodeID) throws -> ([AuditDebt.Key], [AuditRecord]) {
         let debts = try store.auditDebts(of: node, limit: AnchorTrail.paidMax).filter { !paid.contains($0.key) }
         guard let start = debts.map(\.recordCount).min() else { return ([], []) }
@@ -66,7 +72,7 @@ struct Anchoring: Sendable {
             records += debt.acts.filter { isKnown[$0.request] == nil }
             keys.append(debt.key)
         }
-        return (keys, records)
+        return (keys, records.sorted { $0.time < $1.time })
     }
 
     private func mayBeUnderWay(_ call: AuditRecord) -> Bool {

@@ -102,7 +102,7 @@ final class NodeAudit: Sendable {
             do {
                 try await blocking { [self] in
                     // Deleting goes on where there is no room for packing.
-                    let packing = Result { try trail.pack() }
+                    let packing = Result { try trail.pack(with: try store.level() >= .eighth ? .zstd : .zlib) }
                     let left = try trail.prune(to: retention, keepingFrom: now.needed, on: MultiThreadedEventLoopGroup.singleton.any())
                     packedByteCount.store(left, ordering: .relaxed)
                     try packing.get()

@@ -90,8 +90,22 @@ struct AuditTests {
         #expect(fields[.detail] == text && fields[.action] == "next")
     }
 
-    @Test("a full file is closed, and deleted when it is old and nobody needs it")
-    func files() throws {
+    @Test("a stream gives all, or what stands before its damage, and no more than there is room for", arguments: [Packing.zlib, .zstd])
+    func streams(packing: Packing) throws {
+        let plain = Array((0..<100_000).map { "record \($0 * 7_919 % 100_003)" }.joined().utf8)
+        let stream = try #require(plain.withUnsafeBytes { packing.pack($0) })
+        #expect(packing.unpack(stream, byteCountMax: plain.count).elementsEqual(plain) == true)
+        #expect(packing.unpack(stream, byteCountMax: 1_000) == Array(plain.prefix(1_000)))
+        #expect(packing.unpack([], byteCountMax: 1_000).isEmpty && packing.unpack([1, 2, 3, 4, 5, 6], byteCountMax: 1_000).isEmpty)
+        let half = Array(stream.prefix(stream.count / 2))
+        for damaged in [half, half + [UInt8](repeating: 0xFF, count: half.count)] {
+            let good = zip(packing.unpack(damaged, byteCountMax: 4 << 20), plain).prefix { $0 == $1 }.count
+            #expect((plain.count / 3..<plain.count).contains(good))
+        }
+    }
+
+    @Test("a full file is closed, and deleted when it is old and nobody needs it", arguments: [Packing.zlib, .zstd])
+    func files(packing: Packing) throws {
         let now = Atomic<Int64>(0)
         let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())
         let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) {
@@ -104,7 +118,9 @@ struct AuditTests {
         var long = record
         long.fields.add(.detail, String(repeating: "x", count: 400_000))
         for written in (0..<12).map({ _ in trail.append(long, on: loop) }) { #expect(try written.wait()) }
-        try trail.pack()
+        try trail.pack(with: packing)
+        let magic = packing == .zlib ? "conclave-packed1" : "conclave-packed2"
+        #expect(FileManager.default.contents(atPath: path + "/0000000000000001.packed")?.starts(with: magic.utf8) == true)
 
         func oldest(day: Int64, needed: UInt64) throws -> UInt64 {
             now.store(day * 86_400_000, ordering: .relaxed)

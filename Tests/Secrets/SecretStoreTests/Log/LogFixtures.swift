@@ -51,7 +51,11 @@ final class RecordingStateMachine: ReplicatedStateMachine {
     func openMutation(_ sealed: [UInt8]) throws -> Mutation { try Mutation(decoding: sealed.span.bytes) }
     func install(snapshot path: String) throws -> SnapshotSummary { preconditionFailure("nobody proposes one") }
 
-    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction) throws -> Outcome {
+    func store(_ deferred: DeferredDebts, in transaction: inout WriteTransaction) {}
+
+    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction, deferring: DeferredDebts) throws
+        -> Outcome
+    {
         if fullDiskFailures.load(ordering: .relaxed) > 0 {
             fullDiskFailures.subtract(1, ordering: .relaxed)
             throw LMDBError(.diskFull, during: "apply")
