@@ -157,6 +157,17 @@ def test_an_audit_trail_goes_on_until_somebody_says_otherwise(dev: Callable[...,
     assert trails(CONCLAVE_AUDIT="false") == ["off", "off"]
 
 
+def test_a_trail_that_cannot_be_written_is_named_and_the_nodes_run(dev: Callable[..., Dev], tmp_path: Path) -> None:
+    arguments = ("--directory", tmp_path / "cluster", "--no-runner")
+    first = dev(*arguments, CONCLAVE_AUDIT="true")
+    trail = first.environment_file.parent / "node-1" / "data" / "audit"
+    assert first.end() == 0
+    (trail / "next").mkdir()
+    second = dev(*arguments)
+    assert "node 1 cannot write its audit trail" in second.text
+    assert second.end() == 0
+
+
 def test_nodes_find_each_other_again_or_do_not_start(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "kept"
     first = dev("--directory", directory, "--nodes", "3")

@@ -73,9 +73,17 @@ struct LocalCluster {
         for number in 1...max(count, nodes.count) where number > nodes.count || !nodes[number - 1].directory.holdsNode {
             try await join(number)
         }
-        try await waitUntilHealthy(orElse: hasOnlyLost)
+        try await waitUntilHealthy(orElse: { hasOnlyLost($0) || hasOnlyMute($0) })
         try environment.update(
             region: region, authoritiesFile: authoritiesFile, endpoints: try endpoints().map(\.url), dataDirectory: nodes[0].directory.path)
+    }
+
+    /// Whether the cluster stands, and a trail cannot be written. What that means for calls is for the node's own setting to say.
+    private func hasOnlyMute(_ status: ClusterStatus) -> Bool {
+        let mute = status.nodes.filter { $0.audit == "failing" }
+        guard !mute.isEmpty, status.nodes.allSatisfy({ $0.voter && $0.leader != nil }) else { return false }
+        for node in mute { FileHandles.say("node \(node.id) cannot write its audit trail; its log in '\(folder)' says why") }
+        return true
     }
 
     /// Whether nothing ails the cluster but members whose data is gone from here.
@@ -221,9 +229,6 @@ struct LocalCluster {
         let members = nodes.filter(\.directory.holdsNode)
         try await wait(for: members) {
             guard members.allSatisfy(\.hasServed), let status = try? first.status().status else { return false }
-            if let mute = status.nodes.first(where: { $0.audit == "failing" }) {
-                throw SettingsError(description: "node \(mute.id) cannot write its audit trail; its log in '\(folder)' says why")
-            }
             guard let full = status.nodes.first(where: { $0.diskLow == true }) else { return status.health == .healthy || isEnough(status) }
             throw SettingsError(
                 description:
