@@ -13,15 +13,14 @@ from support.cluster import Cluster
 from support.functions import user_clients
 from support.node import Node
 
-from .load import CONNECTIONS, Load, create_secrets, secret_name, secrets_for_puts, signed_puts, wrk
+from .load import CONNECTIONS, create_secrets, secret_name, secrets_for_puts, signed_puts, wrk
 from .table import Table, say
+from .turns import TURN_SECONDS, WARM_TURNS, Contender, Work, take_turns
 
 SECRETS = 1_000
-# More than any node takes in a second.
+# More than an event loop takes in a second.
 PUTS_PER_SECOND = 15_000
 PIPELINED = 16
-# Where a process has its memory makes a tenth of its speed, and holds until it ends. So the nodes are new after so many rounds.
-ROUNDS_PER_PROCESS = 2
 RATE, TIMES, SEARCH_SECONDS = 0.85, 1.1, 2
 
 
@@ -37,42 +36,38 @@ def reads(node: Node) -> list[bytes]:
 
 
 def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int, seconds: int) -> None:
+    """Each round has new nodes: where a process has its memory changes its speed, and holds until it ends."""
+
     def puts(node: Node) -> list[bytes]:
-        count = PUTS_PER_SECOND * seconds
-        return signed_puts(node, secrets_for_puts(node, count, f"put-{time.monotonic_ns()}"), count)
+        count = int(PUTS_PER_SECOND * loops * (seconds + WARM_TURNS * TURN_SECONDS))
+        return signed_puts(node, secrets_for_puts(node, count, "put"), count)
 
-    def load(cluster: Cluster, requests: Callable[[Node], list[bytes]]) -> Load:
-        leader, pids = cluster.leader(), [node.pid for node in cluster.nodes]
-        return wrk(leader.endpoint, requests(leader), place, again=requests is reads, seconds=seconds, threads=loops, pids=pids)
+    def turns(clusters: list[Cluster], requests: Callable[[Node], list[bytes]]) -> list[Work]:
+        leaders = [cluster.leader() for cluster in clusters]
+        contenders = [Contender(leader.endpoint, [node.pid for node in it.nodes], requests(leader)) for it, leader in zip(clusters, leaders)]
+        return take_turns(contenders, place, again=requests is reads, seconds=seconds, threads=loops)
 
-    rates: dict[bool, list[float]] = {True: [], False: []}
-    costs: dict[bool, list[float]] = {True: [], False: []}
-    for first in range(0, rounds, ROUNDS_PER_PROCESS):
-        say(f"{nodes} node(s) with and without an audit trail, from round {first + 1} of {rounds}")
+    rates, costs = [], []
+    for number in range(rounds):
+        say(f"{nodes} node(s) with and without an audit trail, round {number + 1} of {rounds}")
         with ExitStack() as stack:
-            clusters = {is_on: start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in rates}
-            # Not counted: the first read of each secret is a long one, and a new trail fills its reserve.
-            for cluster in clusters.values():
-                load(cluster, reads)
-            turns = [is_on for number in range(first, min(first + ROUNDS_PER_PROCESS, rounds)) for is_on in (number % 2 == 0, number % 2 == 1)]
-            for is_on in turns:
-                rates[is_on].append(load(clusters[is_on], reads).requests_per_second)
-            for is_on in turns:
-                writes = load(clusters[is_on], puts)
-                costs[is_on].append(writes.server_cores / writes.requests_per_second * 1e6)
+            clusters = [start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)]
+            rates.append([work.rate for work in turns(clusters, reads)])
+            costs.append([work.microseconds for work in turns(clusters, puts)])
         shutil.rmtree(place / "audit")
 
     what = f"{nodes} node(s) with a trail, {CONNECTIONS} connections; peer without"
-    on, off, ratio = medians(rates)
-    table.add(f"reads a second, {what}", f"{on:,.0f}", f"{off:,.0f}", f"{ratio:.3f}", f">= {RATE}", ratio >= RATE)
-    on, off, ratio = medians(costs)
-    table.add(f"processor time of a write, us, {what}", f"{on:.0f}", f"{off:.0f}", f"{ratio:.3f}", f"<= {TIMES}", ratio <= TIMES)
+    on, off, ratio, spread = medians(rates)
+    table.add(f"reads a second, {what}; {spread}", f"{on:,.0f}", f"{off:,.0f}", f"{ratio:.3f}", f">= {RATE}", ratio >= RATE)
+    on, off, ratio, spread = medians(costs)
+    table.add(f"processor time of a write, us, {what}; {spread}", f"{on:.0f}", f"{off:.0f}", f"{ratio:.3f}", f"<= {TIMES}", ratio <= TIMES)
 
 
-def medians(figures: dict[bool, list[float]]) -> list[float]:
-    """With a trail, without one, and of the ratios of the rounds."""
-    on, off = figures[True], figures[False]
-    return [statistics.median(each) for each in (on, off, [ours / theirs for ours, theirs in zip(on, off)])]
+def medians(rounds: list[list[float]]) -> tuple[float, float, float, str]:
+    """With a trail, without one, and of the ratios of the rounds; and how far those lie apart."""
+    ratios = [on / off for on, off in rounds]
+    on, off = (statistics.median(figures) for figures in zip(*rounds))
+    return on, off, statistics.median(ratios), f"rounds {min(ratios):.2f} to {max(ratios):.2f}"
 
 
 def measure_search(table: Table, place: Path, loops: int, records: int) -> None:

@@ -82,32 +82,46 @@ def processor_clock(pid: int) -> int:
     return clock.value
 
 
-def wrk(
-    url: str, requests: Sequence[bytes], place: Path, *, again: bool, seconds: int, threads: int, pids: Sequence[int], connections: int = CONNECTIONS
-) -> Load:
-    """Sends the requests one after the other, each once or `again` from the beginning, until the time is up. `pids` are the servers'."""
+def wrk_command(
+    url: str, requests: Sequence[bytes], file: Path, *, again: bool, seconds: int, threads: int, connections: int = CONNECTIONS
+) -> List[str]:
+    """Writes the requests into the file."""
     assert len({len(request) for request in requests}) == 1, "requests of one length were expected"
-    file = place / "requests"
     file.write_bytes(b"".join(requests))
-    before, children = cpu_seconds(pids), resource.getrusage(resource.RUSAGE_CHILDREN)
-    done = subprocess.run(
-        [
-            "wrk", "-t", str(threads), "-c", str(connections), "-d", f"{seconds}s", "--timeout", "10s", "-s", str(SCRIPT), url, "--",
-            str(file), str(len(requests[0])), str(threads), "again" if again else "once",
-        ],
-        # A machine's own openssl.cnf may ask for slow elliptic curves, and 256 handshakes then take half a second.
-        capture_output=True, text=True, timeout=seconds + 60, env={**plain_environment(), "OPENSSL_CONF": os.devnull},
-    )
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    file.unlink()
-    line = next((line for line in done.stdout.splitlines() if line.startswith("RESULT ")), None)
+    return [
+        "wrk", "-t", str(threads), "-c", str(connections), "-d", f"{seconds}s", "--timeout", "10s", "-s", str(SCRIPT), url, "--",
+        str(file), str(len(requests[0])), str(threads), "again" if again else "once",
+    ]
+
+
+def wrk_environment() -> dict[str, str]:
+    """A machine's own openssl.cnf may ask for slow elliptic curves, and 256 handshakes then take half a second."""
+    return {**plain_environment(), "OPENSSL_CONF": os.devnull}
+
+
+def wrk_result(url: str, output: str) -> Any:
+    line = next((line for line in output.splitlines() if line.startswith("RESULT ")), None)
     if line is None:
-        raise SystemExit(f"wrk failed: {done.stdout}{done.stderr}")
+        raise SystemExit(f"wrk failed: {output}")
     result = json.loads(line[len("RESULT "):])
     if result["refused"] or not result["rate"]:
         raise SystemExit(f"{url} refused requests: {result}")
     if result["broken"]:
         say(f"  note: {result['broken']} broken connections at {url}")
+    return result
+
+
+def wrk(
+    url: str, requests: Sequence[bytes], place: Path, *, again: bool, seconds: int, threads: int, pids: Sequence[int], connections: int = CONNECTIONS
+) -> Load:
+    """Sends the requests one after the other, each once or `again` from the beginning, until the time is up. `pids` are the servers'."""
+    file = place / "requests"
+    command = wrk_command(url, requests, file, again=again, seconds=seconds, threads=threads, connections=connections)
+    before, children = cpu_seconds(pids), resource.getrusage(resource.RUSAGE_CHILDREN)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=seconds + 60, env=wrk_environment())
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    file.unlink()
+    result = wrk_result(url, done.stdout + done.stderr)
     busy = result["busy_microseconds"] / 1e6
     used = after.ru_utime + after.ru_stime - children.ru_utime - children.ru_stime
     return Load(result["rate"], result["p50"] / 1e3, result["p99"] / 1e3, (cpu_seconds(pids) - before) / busy, used / busy, result["count"])
