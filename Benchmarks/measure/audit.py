@@ -47,14 +47,23 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
         contenders = [Contender(leader.endpoint, [node.pid for node in it.nodes], requests(leader)) for it, leader in zip(clusters, leaders)]
         return take_turns(contenders, place, again=requests is reads, seconds=seconds, threads=loops)
 
-    rates, costs = [], []
-    for number in range(rounds):
-        say(f"{nodes} node(s) with and without an audit trail, round {number + 1} of {rounds}")
+    rates: list[list[float]] = []
+    costs: list[list[float]] = []
+    for _ in range(2 * rounds):
+        say(f"{nodes} node(s) with and without an audit trail, round {len(rates) + 1} of {rounds}")
         with ExitStack() as stack:
             clusters = [start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)]
-            rates.append([work.rate for work in turns(clusters, reads)])
-            costs.append([work.microseconds for work in turns(clusters, puts)])
+            leaders = [cluster.leader() for cluster in clusters]
+            read, written = turns(clusters, reads), turns(clusters, puts)
+            # After a stall of the machine the load may have gone to a follower.
+            if leaders == [cluster.leader() for cluster in clusters]:
+                rates.append([work.rate for work in read])
+                costs.append([work.microseconds for work in written])
         shutil.rmtree(place / "audit")
+        if len(rates) == rounds:
+            break
+    else:
+        raise SystemExit("leaders changed in more than half of the rounds: measure on a quieter machine")
 
     what = f"{nodes} node(s) with a trail, {CONNECTIONS} connections; peer without"
     on, off, ratio, spread = medians(rates)

@@ -1,7 +1,8 @@
 """Servers that take short turns under load. While one has the machine, the others and their loads are stopped.
 
 The speed of a shared machine changes by a quarter from second to second, and only many short turns give each server the same share of that. A
-stopped server cannot move work into another's turn. What it does by the clock, it does in its own, and so more often for each request.
+stopped server does no work in another's turn, though the kernel may finish a write of its. What it does by the clock, it does in its own turns,
+and so more often for each request.
 """
 from __future__ import annotations
 
@@ -58,17 +59,16 @@ def sent_count(pid: int) -> int:
 
 @contextmanager
 def stopped_load(contender: Contender, file: Path, again: bool, threads: int) -> Iterator[int]:
-    """The process id of a wrk that is stopped, as its server is. At the end every answer must have been a good one."""
+    """The process id of a wrk that is stopped. At the end every answer must have been a good one."""
     command = wrk_command(contender.url, contender.requests, file, again=again, seconds=3_600, threads=threads)
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=wrk_environment()) as load:
         try:
             # It reads its file first.
             while load.poll() is None and sent_count(load.pid) < 100:
                 time.sleep(0.01)
-            tell([load.pid, *contender.pids], signal.SIGSTOP)
+            load.send_signal(signal.SIGSTOP)
             yield load.pid
         finally:
-            tell(contender.pids, signal.SIGCONT)
             load.send_signal(signal.SIGCONT)
             # wrk goes on sleeping unless its main thread gets the signal.
             while load.poll() is None:
@@ -85,6 +85,9 @@ def take_turns(contenders: Sequence[Contender], place: Path, *, again: bool, sec
     works = [Work() for _ in contenders]
     with ExitStack() as stack:
         loads = [stack.enter_context(stopped_load(each, place / f"requests-{number}", again, threads)) for number, each in enumerate(contenders)]
+        for contender in contenders:
+            stack.callback(tell, contender.pids, signal.SIGCONT)
+            tell(contender.pids, signal.SIGSTOP)
         for turn in range(-WARM_TURNS, round(seconds / TURN_SECONDS)):
             for contender, load, work in zip(contenders, loads, works):
                 count, used, began = sent_count(load), cpu_seconds(contender.pids), time.monotonic()
