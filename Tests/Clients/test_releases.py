@@ -12,11 +12,8 @@ from support import identities
 from support.contents import everything, plain
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
-from support.release import ENTRIES, LEFT, previous, status, unpack
+from support.release import ENTRIES, LEFT, LEVEL, previous, status, unpack
 from support.waiting import wait_for
-
-# The newest.
-LEVEL = 7
 
 
 @pytest.fixture(params=sorted(LEFT.glob("*.tar.xz")), ids=lambda file: file.name)

@@ -11,7 +11,7 @@ from support.cluster import STATUS_SECONDS, Cluster
 from support.load import Load
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
-from support.release import has_one_state, previous, status
+from support.release import LEVEL, has_one_state, previous, status
 from support.waiting import wait_for
 
 
@@ -82,7 +82,7 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     load.end()
     wait_for(lambda: has_one_state(status(new, last)), START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
-    assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (7, ["0.8.0"] * 3)
+    assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (LEVEL, ["0.8.0"] * 3)
 
 
 @pytest.mark.timeout(300)
@@ -91,7 +91,7 @@ def test_what_is_new_begins_by_itself_and_keeps_old_programs_out(cluster: Cluste
         assert node.stop() == 0
         node.binary = executable()
         node.start(same_port=True)
-    wait_for(lambda: status(executable(), cluster.nodes[0])["level"] == 6, START_SECONDS, "the level to rise", every=STATUS_SECONDS)
+    wait_for(lambda: status(executable(), cluster.nodes[0])["level"] == LEVEL, START_SECONDS, "the level to rise", every=STATUS_SECONDS)
     late = Node(cluster.directory / "late", binary=old, port=free_ports(1)[0])
     token = cluster.ask(cluster.program.token)
     late.start(wait=False, options=["--join", cluster.nodes[0].peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})

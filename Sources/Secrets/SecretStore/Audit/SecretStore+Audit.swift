@@ -13,7 +13,7 @@ extension SecretStore {
         }
     }
 
-    /// Those that go by their entries come first, the oldest before the others.
+    /// The first ones by their keys: of those that go by their entries, the oldest.
     package func auditDebts(of node: NodeID, limit: Int) throws -> [AuditDebt] {
         try environment.read { txn in
             var (debts, row) = ([AuditDebt](), [UInt8]())

@@ -1,9 +1,11 @@
+import ByteCodec
 import Foundation
 import Keyring
 import LMDB
 import Logging
-import Raft
 import Testing
+
+import struct Raft.NodeID
 
 @testable import AuditTrail
 @testable import SecretStore
@@ -62,14 +64,15 @@ struct DeferredDebtTests {
     @Test("rows and hash do not depend on where the commits are")
     func cuts() throws {
         let log = [
-            creation("paid", of: 1), creation("first", of: 2), creation("twice", of: 3), creation("paid", of: 4),
+            creation("paid", of: 1), creation("first", of: 2), creation("twice", of: 3), mutation(.restoreSecret(.of("missing")), of: 4),
             creation("second", of: 2), creation("again", of: 3), creation("old", of: 5, level: .seventh),
             payment(of: [1, 3, 5, 9], after: 0), creation("late", of: 6),
             // Refused: it names an anchor that the state has no more.
             payment(of: [6], after: 0),
         ]
         let whole = try state(after: log, cutEvery: log.count)
-        #expect(try owed(whole) == ["old", "second", "late"])
+        let left = try owed(whole)
+        #expect(left == ["second", "late", "old"])
         for count in 1..<log.count {
             let cut = try state(after: log, cutEvery: count)
             #expect(try rows(of: cut) == rows(of: whole))
@@ -96,6 +99,30 @@ struct DeferredDebtTests {
         applier.enqueue(log.indices.map { Applier.Entry(index: UInt64($0 + 1), term: 0, content: .mutation(log[$0]), byteCount: 1) })
         applier.close()
         #expect(try owed(state) == ["b"])
+    }
+
+    /// The state's hash does not cover these bytes until keys are rotated, so no replay of an old log would show a change.
+    @Test("the bytes of a stored debt")
+    func row() throws {
+        let create = CreateSecret(secret: .of("a"), version: .of("token", "v", in: "a"))
+        let state = try state(after: [mutation(.createSecret(create), of: 1), creation("b", of: 2)], cutEvery: 2)
+        func common(_ name: String) -> [(AuditField, String)] {
+            let arn = StoreFixture.scope.arn(account: StoreFixture.account, .of(name)).description
+            return [(.service, "conclave"), (.action, "X"), (.kind, "write"), (.account, "123456789012"), (.secret, name), (.resource, arn)]
+        }
+        let version = try #require(create.version)
+        let written: [(AuditField, String)] = [(.versionWritten, version.id.rawValue), (.label, "AWSCURRENT"), (.key, version.value.keyReference)]
+        let expected = [(UInt8(1), common("a") + written), (2, common("b"))].map { number, fields -> [UInt8] in
+            let texts: [UInt8] = fields.flatMap { [$0.rawValue, UInt8($1.utf8.count)] + Array($1.utf8) }
+            func padded(_ last: UInt8, to count: Int) -> [UInt8] { [UInt8](repeating: 0, count: count - 1) + [last] }
+            let parts = [[1], padded(7, to: 8), [1], padded(UInt8(24 + texts.count), to: 4), padded(1, to: 8), padded(number, to: 16), texts, [0]]
+            return Array(parts.joined())
+        }
+        let opened = try rows(of: state).map { row in
+            let (key, sealed) = (Array(row.prefix(25)), Array(row.dropFirst(25)))
+            return try keyring.openRecord(sealed.span.bytes, table: "audit", key: key.span.bytes)
+        }
+        #expect(opened == expected)
     }
 
     @Test("the bytes of a key, and of an anchor that pays calls")
