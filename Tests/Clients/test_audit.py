@@ -12,9 +12,10 @@ import pytest
 from botocore.exceptions import ClientError
 from botocore.serialize import create_serializer
 
-from support.audit import AUDITED, LONG, awaited, metrics, records, run, told
+from support.audit import AUDITED, awaited, metrics, records, run, told
 from support.functions import Turn, register, user_clients
 from support.identities import as_somebody, document
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_token, new_value, with_options
 from support.operator import conclave, refusal
 from support.regions import Regions

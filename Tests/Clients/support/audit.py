@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import json
-import os
 import socketserver
 import ssl
 import subprocess
@@ -13,15 +12,12 @@ from contextlib import contextmanager
 from http.client import parse_headers
 from typing import Any
 
-import pytest
-
 from support.certificates import Authority
 from support.node import Node
 from support.operator import conclave
 from support.waiting import wait_for
 
 AUDITED = ("--audit", "true", "--ops-listen", "127.0.0.1:0")
-LONG = pytest.mark.skipif(not os.environ.get("CONCLAVE_LONG"), reason="./Tests/run --long has it")
 
 
 def run(node: Node, *arguments: object) -> subprocess.CompletedProcess:

@@ -1,0 +1,15 @@
+"""The benchmarks borrow from these tests, and must start on a machine on which those never ran."""
+import os
+import subprocess
+import sys
+
+from support.node import REPOSITORY
+
+
+def test_the_benchmarks_start_without_pytest():
+    paths = os.pathsep.join(str(REPOSITORY / folder) for folder in ("Benchmarks", "Cluster", "Tests/Clients"))
+    # An import of such a module fails (Python's reference, "The module cache").
+    program = "import runpy, sys; sys.modules['pytest'] = None; runpy.run_module('measure', run_name='__main__')"
+    done = subprocess.run(
+        [sys.executable, "-B", "-c", program, "--help"], env={**os.environ, "PYTHONPATH": paths}, capture_output=True, text=True, timeout=60)
+    assert done.returncode == 0 and "--audit" in done.stdout, done.stderr
