@@ -9,10 +9,11 @@ from contextlib import ExitStack, suppress
 
 import pytest
 
-from support.audit import AUDITED, LONG, awaited, metrics, receiving, records, run, told, verdicts, wait_until_anchored
+from support.audit import AUDITED, awaited, metrics, receiving, records, run, told, verdicts, wait_until_anchored
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
+from support.marks import LONG
 from support.node import Node, new_name, new_token
 from support.operator import conclave
 from support.release import has_one_state, status
@@ -61,6 +62,9 @@ def test_each_change_is_found_at_its_record(audited):
     for number, parts in changes.items():
         overwrite(file, b"".join(parts).ljust(sum(map(len, good)), b"\0"))
         assert first_bad(audited) == [number]
+    [finding] = verdicts(audited)[0]["findings"]
+    assert finding["file"] == file.name and finding["unchecked_through"] >= len(good)
+    assert f"The file is audit/{file.name}." in conclave("audit", "verify", "--data-dir", audited.data).stdout
     overwrite(file, b"".join(good))
     assert first_bad(audited) == []
 
@@ -73,6 +77,9 @@ def test_each_change_is_found_at_its_record(audited):
     assert content.startswith(b"conclave-packed2")
     overwrite(packed, content[:80] + bytes(8))
     assert first_bad(audited) == [1] and len(records(audited, "--action", "ListSecrets")) == 20
+    overwrite(packed, bytes(16))
+    [finding] = verdicts(audited)[0]["findings"]
+    assert (finding["record"], finding["problem"], finding["file"]) == (1, "its file cannot be read", packed.name)
     packed.unlink()
     assert first_bad(audited) == [1] and run(audited, "audit", "verify").returncode == 1
 

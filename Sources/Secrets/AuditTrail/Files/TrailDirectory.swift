@@ -27,7 +27,8 @@ final class TrailDirectory: Sendable {
 
     init(path: String, key: HMACKey) { (self.path, self.key) = (path, key) }
 
-    private func path(_ first: UInt64, _ ending: String) -> String { "\(path)/\(("0000000000000000" + String(first)).suffix(16)).\(ending)" }
+    private func name(_ first: UInt64, _ ending: String) -> String { "\(("0000000000000000" + String(first)).suffix(16)).\(ending)" }
+    private func path(_ first: UInt64, _ ending: String) -> String { "\(path)/\(name(first, ending))" }
     private var spares: [String] { (1...Self.spareCount).map { "\(path)/spare-\($0)" } }
 
     private func names() throws -> [String] {
@@ -45,6 +46,9 @@ final class TrailDirectory: Sendable {
         let firsts = Set(numbers).filter { $0 > 0 && $0 - 1 <= count }.sorted()
         return zip(firsts, firsts.dropFirst().map { $0 - 1 } + [count]).map { TrailFile(first: $0, last: $1) }
     }
+
+    /// The one that ``content(of:)`` reads.
+    func name(of file: TrailFile) -> String { name(file.first, access(path(file.first, "records"), F_OK) == 0 ? "records" : "packed") }
 
     /// Of a damaged file, what can be read; nothing of one that is gone.
     func content(of file: TrailFile) throws -> FileContent {

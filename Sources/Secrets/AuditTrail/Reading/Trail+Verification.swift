@@ -6,6 +6,10 @@ package struct Verification: Codable, Sendable {
         /// The first one that is not as it was written.
         package let record: UInt64
         package let problem: String
+        /// The name of the file in which that was found.
+        package fileprivate(set) var file: String?
+        /// The last record of that file, if the check could not go on to it.
+        package fileprivate(set) var uncheckedThrough: UInt64?
 
         package init(_ record: UInt64, _ problem: String) { (self.record, self.problem) = (record, problem) }
     }
@@ -26,8 +30,11 @@ package struct Verification: Codable, Sendable {
 
     package init(against anchor: ChainHead) { self.anchor = anchor }
 
-    private mutating func find(_ record: UInt64, _ problem: String) {
-        if findings.count < Self.findingsMax, !findings.contains(where: { $0.record == record }) { findings.append(Finding(record, problem)) }
+    private mutating func find(_ record: UInt64, _ problem: String, in file: String? = nil, uncheckedThrough last: UInt64 = 0) {
+        guard findings.count < Self.findingsMax, !findings.contains(where: { $0.record == record }) else { return }
+        var finding = Finding(record, problem)
+        (finding.file, finding.uncheckedThrough) = (file, last > record ? last : nil)
+        findings.append(finding)
     }
 
     /// - Parameter end: What the process has written.
@@ -53,18 +60,24 @@ package struct Verification: Codable, Sendable {
         let content = try directory.content(of: file)
         let before = head.take()
         checkedThrough = file.last
-        guard let start = content.start, start == before ?? start else { return find(file.first, "its file does not follow from the one before") }
+        let name = directory.name(of: file)
+        guard let start = content.start else { return find(file.first, "its file cannot be read", in: name, uncheckedThrough: file.last) }
+        guard start == before ?? start else {
+            return find(file.first, "its file does not follow from the one before", in: name, uncheckedThrough: file.last)
+        }
         let reached = content.follow(from: start, directory.key) { frame in
             if frame.head.count == anchor.count, frame.head != anchor {
-                find(anchor.count, "this record or an earlier one is not what the cluster knows")
+                find(anchor.count, "this record or an earlier one is not what the cluster knows", in: name)
             }
             guard frame.fields[.action]?.equals(Retention.action) == true, let detail = frame.fields[.detail]?.text else { return }
             deletedThrough = max(deletedThrough, UInt64(detail.dropFirst(Retention.detail.count + 1)) ?? 0)
         }
-        guard reached.count == file.last else { return find(reached.count + 1, "it was changed, moved or removed") }
+        guard reached.count == file.last else {
+            return find(reached.count + 1, "it was changed, moved or removed", in: name, uncheckedThrough: file.last)
+        }
         head = reached
         if try directory.summary(of: file).map({ !$0.describes(content) }) ?? isPacked {
-            find(file.first, "the index of its file was changed")
+            find(file.first, "the index of its file was changed", in: name)
         }
     }
 }

@@ -58,6 +58,13 @@ private struct TrailReport: Encodable {
             case .unchecked: "NOT CHECKED, \(reason ?? "")" + (anchoredRecords > 0 ? "; at least \(anchoredRecords) records are out of reach" : "")
             case .removed: "removed from the cluster; at least \(anchoredRecords) records went with it"
             }
-        return "Node \(node): \(summary).\n" + findings.map { "  Record \($0.record): \($0.problem).\n" }.joined()
+        return "Node \(node): \(summary).\n" + findings.map { "  \($0.text)\n" }.joined()
+    }
+}
+
+extension Verification.Finding {
+    fileprivate var text: String {
+        "Record \(record): \(problem)." + (file.map { " The file is audit/\($0)." } ?? "")
+            + (uncheckedThrough.map { " The records behind it are not checked, through \($0)." } ?? "")
     }
 }
