@@ -150,8 +150,12 @@ package final class APIResponder: Responder {
         guard let recorder = services.recorder else { return .now(response(result, exchange)) }
         let refusal: Refusal? = if case .failure(let error) = result { Refusal(error) } else { nil }
         guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else { return .now(response(result, exchange)) }
-        return .after(written) { [self] isWritten in
-            if isWritten, case .success = result { recorder.didRecord(exchange) }
+        let isOwed = refusal == nil && exchange.audit?.isOwed == true
+        // The record's memory is free for the next call while this one waits.
+        var exchange = exchange
+        (exchange.audit, exchange.resource) = (nil, .any)
+        return .after(written) { [self, exchange] isWritten in
+            if isWritten, isOwed { recorder.didRecord(exchange) }
             if isWritten || recorder.trail.failureMode == .carryOn { return response(result, exchange) }
             if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
             return response(.failure(APIError.unrecorded), exchange)

@@ -8,12 +8,17 @@ struct Members {
     private let object: JSONValue
     private let prefix: String
     private(set) var problems = Problems()
-    /// The members that were read, if this is set to an empty list before.
-    var taken: [JSONMember]?
+    /// The members that were read since ``keepTaken()``.
+    private(set) var taken: [JSONMember]?
 
     init(_ object: JSONValue, prefix: String = "") {
         self.object = object
         self.prefix = prefix
+    }
+
+    mutating func keepTaken() {
+        taken = []
+        taken?.reserveCapacity(8)
     }
 
     /// A member that must be there.

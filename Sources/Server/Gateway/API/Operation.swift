@@ -96,7 +96,7 @@ extension Operation {
     /// Reads the members of a request and checks them against their shapes.
     static func prepare(_ body: JSONValue, _ call: Call) throws(APIError) -> PreparedCall {
         var members = Members(body)
-        if call.secrets.audit != nil { members.taken = [] }
+        if call.secrets.audit != nil { members.keepTaken() }
         let input = Input(reading: &members)
         if let error = members.problems.error { throw error }
         let resource = try resource(of: input, call)

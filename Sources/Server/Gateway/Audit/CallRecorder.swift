@@ -56,10 +56,8 @@ package final class CallRecorder: Sendable {
         return trail.append(open.record, on: eventLoop)
     }
 
-    /// The record of a call that has succeeded is on disk.
-    func didRecord(_ exchange: Exchange) {
-        if exchange.audit?.isOwed == true { trail.receipts.add(AuditID(high: exchange.id.high, low: exchange.id.low)) }
-    }
+    /// The record of a call that has changed the state, and has succeeded, is on disk.
+    func didRecord(_ exchange: Exchange) { trail.receipts.add(AuditID(high: exchange.id.high, low: exchange.id.low)) }
 
     /// One record's worth about all requests without a proved caller since the last time; nil if there were none.
     package func takeStrangers() -> AuditFields? {

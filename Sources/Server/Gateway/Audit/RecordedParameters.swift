@@ -57,7 +57,7 @@ enum RecordedParameters {
                     write(context: pairs, to: &json)
                     continue
                 }
-                write(byteCount(member.value) <= byteCountMax ? member.value : .string("TOO_LONG"), isTag: name == "tags", to: &json)
+                if fits(member.value) { write(member.value, isTag: name == "tags", to: &json) } else { json.string("TOO_LONG") }
             }
             json.endObject()
         }
@@ -74,6 +74,12 @@ enum RecordedParameters {
                 write(pair.value, to: &json)
             }
         }
+    }
+
+    private static func fits(_ value: JSONValue) -> Bool {
+        // Even if each byte needs the longest escape.
+        if case .string(let text) = value, 3 + 6 * text.utf8.count <= byteCountMax { return true }
+        return byteCount(value) <= byteCountMax
     }
 
     /// About how long it is written.
