@@ -49,24 +49,27 @@ package struct AuditDebt: Sendable {
             case call(AuditID)
         }
 
+        /// Tells debts from anchors in their table.
+        private static let mark: UInt8 = 1
+
         let node: NodeID
         let subject: Subject
 
         init(node: NodeID, index: UInt64) { (self.node, subject) = (node, .entry(index)) }
         package init(node: NodeID, request: AuditID) { (self.node, subject) = (node, .call(request)) }
 
-        var isOfCall: Bool { if case .call = subject { true } else { false } }
+        package var isOfCall: Bool { if case .call = subject { true } else { false } }
 
         static func prefix(_ node: NodeID) -> ShortBytes {
             ShortBytes {
-                $0.write(UInt8(1))
+                $0.write(mark)
                 $0.write(node.raw)
             }
         }
 
         var bytes: ShortBytes {
             ShortBytes {
-                $0.write(UInt8(1))
+                $0.write(Self.mark)
                 write(to: &$0)
             }
         }
@@ -88,7 +91,7 @@ package struct AuditDebt: Sendable {
         init(decoding bytes: RawSpan) throws(DecodingFailure) {
             let isOfCall = bytes.byteCount > 17
             self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-                try reader.expect(UInt8(1))
+                try reader.expect(Self.mark)
                 return try Key(from: &reader, isOfCall: isOfCall)
             }
         }

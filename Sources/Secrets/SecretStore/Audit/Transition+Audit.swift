@@ -85,7 +85,7 @@ extension Transition {
 
     private mutating func noteCommand(_ outcome: Outcome) {
         // Most writes are these, and the pair below is a copy.
-        if case .version = outcome { return }
+        if case .putSecretValue = mutation.command { return }
         switch (mutation.command, outcome) {
         case (.cluster(.admitNode(_, let new)), .node(let id)): note("NodeJoined", ["node": "\(id)", "address": "\(new.peerAddress)"])
         case (.pods(.admit(let pod)), .node(let id)): note("NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.lost?.description])
