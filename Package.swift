@@ -190,7 +190,7 @@ let package = Package(
                 swiftSettings: strict),
             .testTarget(
                 name: "NodeTests",
-                dependencies: ["Node", "Raft", "Requests", "SecretStore", "PeerLinks", "LMDB", "Keyring", "OpenSSL", nioCore, nioPosix, logging], swiftSettings: plantedFaults),
+                dependencies: ["Node", "AuditTrail", "Raft", "Requests", "SecretStore", "PeerLinks", "LMDB", "Keyring", "OpenSSL", nioCore, nioPosix, logging], swiftSettings: plantedFaults),
         ]),
 
         folder("Tests/Server", [

@@ -101,6 +101,30 @@ struct DeferredDebtTests {
         #expect(try owed(state) == ["b"])
     }
 
+    @Test("a transaction that a full map has aborted leaves the same debts when it is done again")
+    func fullMap() throws {
+        let directory = try StateDirectory()
+        var configuration = Environment.Configuration(path: directory.path)
+        configuration.mapSizeBytes = 256 << 10
+        let store = try SecretStore(environment: try Environment(configuration), keyring: keyring, scope: StoreFixture.scope)
+        try store.environment.write { txn in try store.setLevel(.newest, in: &txn) }
+        // Every tenth entry pays half of the calls before it.
+        let log = (1...1_500).map { number in
+            number.isMultiple(of: 10)
+                ? payment(of: Array((number - 5)..<number), after: UInt64(number / 10 - 1)) : creation("secret-\(number)", of: number)
+        }
+        let applier = Applier(stateMachine: store, appliedIndex: 0, logger: Logger(label: "test")) { Issue.record("\($0)") }
+        applier.enqueue(log.indices.map { Applier.Entry(index: UInt64($0 + 1), term: 0, content: .mutation(log[$0]), byteCount: 1) })
+        applier.close()
+
+        #expect(try store.environment.statistics().mapSizeBytes >= 4 * configuration.mapSizeBytes)
+        let roomy = try state(after: log, cutEvery: log.count).store
+        let (left, expected) = (try store.auditDebts(of: node, limit: .max), try roomy.auditDebts(of: node, limit: .max))
+        #expect(left.count == 600 && left.map(\.call) == expected.map(\.call))
+        #expect(try store.committedPosition().stateHash == roomy.committedPosition().stateHash)
+        withExtendedLifetime(directory) {}
+    }
+
     /// The state's hash does not cover these bytes until keys are rotated, so no replay of an old log would show a change.
     @Test("the bytes of a stored debt")
     func row() throws {
