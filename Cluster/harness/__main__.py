@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Optional
 
-from . import accounts, clock, replica_check, report
+from . import accounts, clock, replica_check, report, trail
 from .cluster import REGIONS, Cluster
 from .disk import disk_faults_work
 from .final import Finale, Workers
@@ -42,6 +42,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--loopback", action="store_true")
     parser.add_argument("--rate", type=float, default=240)
     parser.add_argument("--previous", type=Path)
+    parser.add_argument("--audit", action="store_true")
     parser.add_argument("--keep", action="store_true")
     options = parser.parse_args()
     known = [kind.name for kind in (*EVERY, *OF_REGIONS)]
@@ -59,6 +60,8 @@ def arguments() -> argparse.Namespace:
         parser.error("--nodes is 1 to 9, --seconds and --rate are positive")
     if not 1 <= options.regions <= len(REGIONS) or (options.regions > 1 and options.previous):
         parser.error("--regions is 1 or 2, and 1 with --previous")
+    if options.audit and (options.regions > 1 or options.previous):
+        parser.error("--audit is for one region, and not with --previous")
     return options
 
 
@@ -139,7 +142,7 @@ class ChaosRun:
                 folder.mkdir()
             cluster = Cluster(
                 folder, place.tag, program, place.network, stack, images=place.images, throttles=not place.abilities.slow_disk, previous=previous,
-                region=region)
+                region=region, options=["--audit", "true"] if options.audit else [])
             cluster.start(options.nodes, self._say)
             clusters.append(cluster)
         if len(clusters) > 1:
@@ -172,12 +175,14 @@ class ChaosRun:
             check, seen = replica_check.check(lines(workers.histories), healed, finale.clients_stopped, losses)
             lag = str(seen)
         findings = [*schedule.findings, *(end for cluster in clusters for end in cluster.unexpected_ends), *finale.findings]
+        unrecorded, trails = trail.check(clusters[0], workers.call_files) if options.audit else ([], "")
+        findings += unrecorded
         if measures.first_write_after is None:
             findings.append("no write succeeded after the last fault was healed")
         told = report.Run(
             seed=options.seed, seconds=options.seconds, nodes=options.nodes, network=place.network.name, command=self._command(),
             events=schedule.events, skipped=skipped, measures=measures, check=check, findings=findings,
-            recovery_seconds=finale.recovery_seconds, state=finale.state, lag=lag)
+            recovery_seconds=finale.recovery_seconds, state=finale.state, lag=lag, trails=trails)
         self._is_kept = self._is_kept or told.has_failed
         told.kept = place.folder if self._is_kept else None
         for path in report.write(told, self._state / "reports", f"chaos-seed-{options.seed}-{place.tag}"):
@@ -203,6 +208,7 @@ class ChaosRun:
     def _command(self) -> str:
         options = self._options
         more = "" if options.regions == 1 else f" --regions {options.regions}"
+        more += " --audit" if options.audit else ""
         more += "" if options.nemeses == usual(options) else f" --nemeses {','.join(options.nemeses)}"
         return f"./Cluster/chaos --seconds {options.seconds:g} --seed {options.seed} --nodes {options.nodes}{more}" + (
             " --loopback" if options.loopback else "") + (f" --previous {options.previous}" if options.previous else "")

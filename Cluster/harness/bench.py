@@ -7,14 +7,16 @@ from __future__ import annotations
 
 import itertools
 import random
+import re
 import threading
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Optional
 
 from .clients import Answer, Endpoints
-from .history import HistoryWriter
+from .history import HistoryWriter, LineWriter
 
 TOKEN_PREFIX = "00000000-0000-4000-8000-"
+TOKEN = re.compile(TOKEN_PREFIX + "[0-9a-f]{12}")
 VALUE_PREFIX = "chaos value "
 
 
@@ -34,6 +36,7 @@ class Bench:
     worker: int
     endpoints: Endpoints
     history: HistoryWriter
+    calls: LineWriter
     # What no correct cluster answers, in words.
     findings: list[str] = field(default_factory=list)
 
@@ -55,8 +58,14 @@ class Client:
         self._id = bench.new_number()
 
     def call(self, operation: str, node: Optional[int] = None, **parameters: Any) -> Answer:
+        """Notes for the check of the audit trail which version the call brings, and the id and the versions of a good answer."""
         nodes = self.bench.endpoints.nodes()
-        return self.bench.endpoints.call(node or self.rng.choice(nodes), operation, **parameters)
+        answer = self.bench.endpoints.call(node or self.rng.choice(nodes), operation, **parameters)
+        self.bench.calls.write({
+            "node": answer.node, "brings": parameters.get("ClientRequestToken"),
+            "request": answer.response.get("ResponseMetadata", {}).get("RequestId"),
+            "saw": TOKEN.findall(str(answer.response)) if answer.kind == "ok" else []})
+        return answer
 
     def versions(self, key: str, node: int) -> tuple[Answer, list[int]]:
         """The numbers of a secret's versions, with the last answer that was needed."""

@@ -5,7 +5,7 @@ import json
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Callable, Optional
+from typing import Any, Callable, Optional, Sequence
 
 from .clock import Clock
 from .disk import Disk, ImageDisk, PlainDisk
@@ -32,9 +32,9 @@ class Cluster:
 
     def __init__(
         self, folder: Path, tag: str, program: Program, network: Network, stack: ExitStack, *, images: bool, throttles: bool, true_clocks: bool = False,
-        previous: Optional[Program] = None, region: str = REGIONS[0]
+        previous: Optional[Program] = None, region: str = REGIONS[0], options: Sequence[str] = ()
     ) -> None:
-        """`previous`: the release before this one, which some of the nodes have."""
+        """`previous`: the release before this one, which some of the nodes have. `options`: for each node."""
         self.program = program
         self.previous = previous
         self.region = region
@@ -55,6 +55,7 @@ class Cluster:
         self._images = images
         self._throttles = throttles
         self._true_clocks = true_clocks
+        self._options = options
         self._next_slot = 1 + REGIONS.index(region) * REGION_SLOTS
         self._credentials: Optional[Credentials] = None
         # That of the release before, in a run with two.
@@ -72,7 +73,7 @@ class Cluster:
         self._stack.callback(disk.remove)
         # The first node must not make a cluster that the release before does not know.
         program = self.previous if self.previous and slot % 2 else self.program
-        node = Node(slot, folder, program, self.network, addresses, disk, Clock(folder / "clock", is_true=self._true_clocks))
+        node = Node(slot, folder, program, self.network, addresses, disk, Clock(folder / "clock", is_true=self._true_clocks), self._options)
         self._stack.callback(node.kill)
         return node
 

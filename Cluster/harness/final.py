@@ -46,6 +46,10 @@ class Workers:
     def histories(self) -> list[Path]:
         return [self._folder / f"history-{number}.jsonl" for number in range(1, len(self._processes) + 1)]
 
+    @property
+    def call_files(self) -> list[Path]:
+        return sorted(self._folder.glob("calls-*.jsonl"))
+
     def states(self) -> list[dict[str, Any]]:
         states = []
         for number in range(1, len(self._processes) + 1):

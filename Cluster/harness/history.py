@@ -7,12 +7,25 @@ from pathlib import Path
 from typing import Any, Iterator, Optional
 
 
-class HistoryWriter:
-    """May be used from several threads. Values are numbers; no secret is written."""
+class LineWriter:
+    """May be used from several threads."""
 
     def __init__(self, path: Path) -> None:
         self._file = open(path, "w", buffering=256 * 1024)
         self._lock = threading.Lock()
+
+    def write(self, line: dict[str, Any]) -> None:
+        text = json.dumps(line, separators=(",", ":"))
+        with self._lock:
+            self._file.write(text + "\n")
+
+    def close(self) -> None:
+        with self._lock:
+            self._file.close()
+
+
+class HistoryWriter(LineWriter):
+    """Values are numbers; no secret is written."""
 
     def add(
         self, client: int, model: str, key: str, op: str, args: dict[str, Any], outcome: str, result: Optional[dict[str, Any]],
@@ -28,13 +41,7 @@ class HistoryWriter:
             line["return"] = returned
         if code:
             line["code"] = code
-        text = json.dumps(line, separators=(",", ":"))
-        with self._lock:
-            self._file.write(text + "\n")
-
-    def close(self) -> None:
-        with self._lock:
-            self._file.close()
+        self.write(line)
 
 
 def lines(paths: list[Path]) -> Iterator[dict[str, Any]]:

@@ -26,7 +26,8 @@ _direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 class Node:
     """Not thread-safe; the harness's main thread owns it."""
 
-    def __init__(self, slot: int, folder: Path, program: Program, network: Network, addresses: Addresses, disk: Disk, clock: Clock) -> None:
+    def __init__(self, slot: int, folder: Path, program: Program, network: Network, addresses: Addresses, disk: Disk, clock: Clock,
+                 options: Sequence[str] = ()) -> None:
         self.slot = slot
         self.folder = folder
         self.addresses = addresses
@@ -40,6 +41,7 @@ class Node:
         # Another one from the next start on, if it is changed.
         self.program = program
         self._network = network
+        self._options = options
         self._process: Optional[subprocess.Popen[bytes]] = None
 
     def __str__(self) -> str:
@@ -51,7 +53,7 @@ class Node:
             raise HarnessError(f"{self} runs already")
         arguments = [
             "serve", "--data-dir", str(self.data), "--listen", self.addresses.api, "--peer-listen", self.addresses.peer_listen,
-            "--ops-listen", self.addresses.ops, "--reserve-free-bytes", str(RESERVE_BYTES),
+            "--ops-listen", self.addresses.ops, "--reserve-free-bytes", str(RESERVE_BYTES), *self._options,
         ]
         if self.addresses.peer_advertise != self.addresses.peer_listen:
             arguments += ["--peer-advertise", self.addresses.peer_advertise]

@@ -19,6 +19,7 @@ STATUS_SECONDS = 5
 MEMBERSHIP_SECONDS = 60
 SNAPSHOT_SECONDS = 300
 PAIRING_SECONDS = 60
+TRAIL_SECONDS = 600
 
 # A replica needs its account in the other region.
 ACCOUNT = "123456789012"
@@ -135,6 +136,13 @@ class Program:
     def region(self, data: Path, *arguments: str) -> Any:
         """Any other command of `conclave region`."""
         return json.loads(self._run("region", *arguments, "--data-dir", str(data), "--format", "json", seconds=PAIRING_SECONDS) or "null")
+
+    def verify_trails(self, data: Path) -> None:
+        self._run("audit", "verify", "--data-dir", str(data), seconds=TRAIL_SECONDS)
+
+    def audit_records(self, data: Path) -> list[str]:
+        """Of all nodes, as JSON."""
+        return self._run("audit", "export", "--data-dir", str(data), seconds=TRAIL_SECONDS).splitlines()
 
     def save(self, data: Path, file: Path) -> None:
         """A snapshot of the whole cluster."""

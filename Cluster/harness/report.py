@@ -30,6 +30,8 @@ class Run:
     state: str
     # How late replicas were, in runs with two regions.
     lag: str = ""
+    # What was looked for in the audit trails, in runs with them.
+    trails: str = ""
     kept: Optional[Path] = None
 
     @property
@@ -96,6 +98,8 @@ def summary(run: Run) -> list[list[object]]:
     ]
     if run.lag:
         rows.append(["from a write to its first reading in the other region", run.lag])
+    if run.trails:
+        rows.append(["in the audit trails", run.trails])
     return rows
 
 

@@ -17,7 +17,7 @@ from typing import Callable, Sequence
 
 from .bench import Bench, Client, Object, Pool
 from .clients import Endpoints
-from .history import HistoryWriter
+from .history import HistoryWriter, LineWriter
 from .objects import Labels, Name, NameSet, Register
 from .replica import Replica
 from .system import write_whole
@@ -34,7 +34,8 @@ KINDS_OF_REGIONS: tuple[tuple[type[Object], int, int], ...] = ((Replica, 3, 1),)
 class Worker:
     def __init__(self, folder: Path, number: int, seed: str, threads: int, rate: float, clients_files: Sequence[Path]) -> None:
         self._state_file = folder / f"worker-{number}.json"
-        self._bench = Bench(number, Endpoints(clients_files, threads), HistoryWriter(folder / f"history-{number}.jsonl"))
+        self._bench = Bench(
+            number, Endpoints(clients_files, threads), HistoryWriter(folder / f"history-{number}.jsonl"), LineWriter(folder / f"calls-{number}.jsonl"))
         self._threads = threads
         self._interval = threads / rate
         self._seed = f"clients {seed} {number}"
@@ -55,6 +56,7 @@ class Worker:
         self._look.wait()
         self._read_all()
         self._bench.history.close()
+        self._bench.calls.close()
         self._say("done")
 
     def _say(self, state: str) -> None:
