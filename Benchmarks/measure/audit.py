@@ -52,13 +52,15 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
     for _ in range(2 * rounds):
         say(f"{nodes} node(s) with and without an audit trail, round {len(rates) + 1} of {rounds}")
         with ExitStack() as stack:
-            clusters = [start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)]
+            # Now the one is first in all, now the other.
+            order = -1 if len(rates) % 2 else 1
+            clusters = [start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)[::order]]
             leaders = [cluster.leader() for cluster in clusters]
             read, written = turns(clusters, reads), turns(clusters, puts)
             # After a stall of the machine the load may have gone to a follower.
             if leaders == [cluster.leader() for cluster in clusters]:
-                rates.append([work.rate for work in read])
-                costs.append([work.microseconds for work in written])
+                rates.append([work.rate for work in read[::order]])
+                costs.append([work.microseconds for work in written[::order]])
         shutil.rmtree(place / "audit")
         if len(rates) == rounds:
             break
