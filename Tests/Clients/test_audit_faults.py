@@ -64,12 +64,12 @@ def test_each_change_is_found_at_its_record(audited):
         assert first_bad(audited) == [number]
     [finding] = verdicts(audited)[0]["findings"]
     assert finding["file"] == file.name and finding["unchecked_through"] >= len(good)
-    assert f"The file is audit/{file.name}." in conclave("audit", "verify", "--data-dir", audited.data).stdout
+    assert f"audit/{file.name}" in conclave("audit", "verify", "--data-dir", audited.data).stdout
     overwrite(file, b"".join(good))
     assert first_bad(audited) == []
 
     audited.stop()
-    audited.start()
+    wait_until_anchored(audited.start())
     wait_for(lambda: not file.exists(), 60, "the compression")
     packed = file.with_suffix(".packed")
     assert first_bad(audited) == []
@@ -82,6 +82,20 @@ def test_each_change_is_found_at_its_record(audited):
     assert (finding["record"], finding["problem"], finding["file"]) == (1, "its file cannot be read", packed.name)
     packed.unlink()
     assert first_bad(audited) == [1] and run(audited, "audit", "verify").returncode == 1
+
+
+def test_a_file_that_is_missing_between_two_others_is_called_so(audited):
+    for _ in range(2):
+        call(audited.start(), 3)
+        audited.stop()
+    wait_until_anchored(audited.start())
+    folder = audited.data / "audit"
+    wait_for(lambda: len(list(folder.glob("*.records"))) == 1, 60, "the compression")
+    [_, middle], [newest] = sorted(folder.glob("*.packed")), folder.glob("*.records")
+    middle.unlink()
+    [finding] = verdicts(audited)[0]["findings"]
+    assert (finding["record"], finding["unchecked_through"]) == (int(middle.stem), int(newest.stem) - 1)
+    assert finding["problem"].startswith("a file that began with it is missing")
 
 
 def test_an_older_copy_stays_found_while_the_trail_grows_over_it(audited):

@@ -73,7 +73,11 @@ package struct Verification: Codable, Sendable {
             deletedThrough = max(deletedThrough, UInt64(detail.dropFirst(Retention.detail.count + 1)) ?? 0)
         }
         guard reached.count == file.last else {
-            return find(reached.count + 1, "it was changed, moved or removed", in: name, uncheckedThrough: file.last)
+            // A file seems to reach to the next one that is there.
+            let problem =
+                content.withFrames { $0.last?.head.count ?? 0 } > reached.count
+                ? "it was changed, moved or removed" : "a file that began with it is missing, or the file before is cut off or spoiled from here on"
+            return find(reached.count + 1, problem, in: name, uncheckedThrough: file.last)
         }
         head = reached
         if try directory.summary(of: file).map({ !$0.describes(content) }) ?? isPacked {
