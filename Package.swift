@@ -199,7 +199,7 @@ let package = Package(
                 dependencies: ["Gateway", "Secrets", "SecretStore", "Requests", "MemoryLog", "LMDB", "Access", "Identities", "IdentityProvider", "Policies", "JSON", "Keyring", "OpenSSL", "Telemetry", nioCore, nioPosix, nioEmbedded, nioTLS, logging],
                 swiftSettings: strict),
             .testTarget(
-                name: "ConclaveTests", dependencies: ["conclave", "Node", "Raft", "OpenSSL", "SecretStore", nioCore, logging], swiftSettings: strict),
+                name: "ConclaveTests", dependencies: ["conclave", "AuditTrail", "Node", "Raft", "OpenSSL", "SecretStore", nioCore, logging], swiftSettings: strict),
         ]),
 
         folder("Tests/Proof", [

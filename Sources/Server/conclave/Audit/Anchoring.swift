@@ -7,11 +7,6 @@ internal import SecretStore
 
 /// What a node and the replicated state exchange once a second: the state gives the records that the node owes, and takes the head of its trail.
 struct Anchoring: Sendable {
-    /// A younger call most likely brings a receipt, and is not looked for in the files. In milliseconds.
-    private static let receiptTime: Int64 = 500
-    /// How long a call whose change is done may take to write its own record, in milliseconds.
-    private static let patience: Int64 = 20_000
-
     private let trail: Trail
     private let member: ClusterMember
     private let store: SecretStore
@@ -57,15 +52,16 @@ struct Anchoring: Sendable {
 
     /// The debts that are paid once these records are written. Most are of calls that have written their own.
     private func due(from node: NodeID) throws -> ([AuditDebt.Key], [AuditRecord]) {
-        let debts = try store.auditDebts(of: node, limit: AnchorTrail.paidMax).filter { !paid.contains($0.key) && !awaitsReceipt($0) }
-        guard let start = debts.map(\.recordCount).min() else { return ([], []) }
         let isOwn = node == member.node.id
+        let debts = try store.auditDebts(of: node, limit: AnchorTrail.paidMax)
+            .filter { !paid.contains($0.key) && !($0.key.isOfCall && progress(of: $0, isOwn: isOwn) == .young) }
+        guard let start = debts.map(\.recordCount).min() else { return ([], []) }
         let requests = debts.compactMap(\.call?.request) + debts.flatMap(\.acts).map(\.request)
         var isKnown = isOwn ? try trail.find(Set(requests), after: start) : [:]
         var (keys, records) = ([AuditDebt.Key](), [AuditRecord]())
         for debt in debts {
             if var call = debt.call, isKnown[call.request] != true {
-                if isOwn, isKnown[call.request] == nil, mayBeUnderWay(call) { continue }
+                if isKnown[call.request] == nil, progress(of: debt, isOwn: isOwn) != .over { continue }
                 call.fields.add(.outcome, AuditOutcome.ok.rawValue)
                 call.fields.add(.addendum, isKnown[call.request] == nil ? "SERVICE_OUTAGE" : "UPDATED_DATA")
                 records.append(call)
@@ -77,19 +73,10 @@ struct Anchoring: Sendable {
         return (keys, records.sorted { $0.time < $1.time })
     }
 
-    private func awaitsReceipt(_ debt: AuditDebt) -> Bool {
-        guard debt.key.isOfCall, let call = debt.call, call.time >= trail.opening.time, !call.isOfOperator else { return false }
-        return abs(WallClock.now.millisecondsSince1970 - call.time) < Self.receiptTime
+    /// Another node's calls are over: it is gone.
+    private func progress(of debt: AuditDebt, isOwn: Bool) -> CallProgress {
+        guard isOwn, let call = debt.call else { return .over }
+        return CallProgress(
+            of: call, after: debt.recordCount, opening: trail.opening, hasMissed: trail.missedCount > 0, now: WallClock.now.millisecondsSince1970)
     }
-
-    private func mayBeUnderWay(_ call: AuditRecord) -> Bool {
-        guard call.time >= trail.opening.time else { return false }
-        // An operator's command may write for minutes.
-        let factor: Int64 = call.isOfOperator && trail.missedCount == 0 ? 30 : 1
-        return abs(WallClock.now.millisecondsSince1970 - call.time) < factor * Self.patience
-    }
-}
-
-extension AuditRecord {
-    fileprivate var isOfOperator: Bool { fields[.callerType] == "Operator" }
 }
