@@ -58,7 +58,7 @@ class Client:
         self._id = bench.new_number()
 
     def call(self, operation: str, node: Optional[int] = None, **parameters: Any) -> Answer:
-        """Notes for the check of the audit trail which version the call brings, and the id and the versions of a good answer."""
+        """Notes for the check of the audit trail which version the call brings, and the id and the versions of its answer."""
         nodes = self.bench.endpoints.nodes()
         answer = self.bench.endpoints.call(node or self.rng.choice(nodes), operation, **parameters)
         self.bench.calls.write({

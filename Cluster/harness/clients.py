@@ -107,7 +107,8 @@ class Endpoints:
             code = str(error.response.get("Error", {}).get("Code"))
             status = int(error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0))
             if code in DECIDED:
-                return answer("refused", {"message": error.response["Error"].get("Message", "")}, code)
+                told = {"message": error.response["Error"].get("Message", ""), "ResponseMetadata": error.response.get("ResponseMetadata", {})}
+                return answer("refused", told, code)
             return answer("fail" if 400 <= status < 500 else "unknown", {}, code)
         except NOT_SENT as error:
             return answer("fail", {}, type(error).__name__)

@@ -1,10 +1,12 @@
 """What must hold of the audit trails after a run: none is damaged, each answer has one record, and so has each version that somebody saw.
 
-A node that was removed has taken its records with it, so only the calls to those count that are members at the end.
+An answer is what `Answer` calls `ok` or `refused`. A node that was removed has taken its records with it,
+so only the calls to those count that are members at the end.
 """
 from __future__ import annotations
 
 import json
+import time
 from collections import Counter
 from collections.abc import Collection, Iterable
 from pathlib import Path
@@ -15,6 +17,8 @@ from .history import lines
 from .program import Refused
 
 SHOWN_MAX = 5
+# A write whose own record was lost gets one 20 seconds later, by a clock that may have been set back.
+LATE_SECONDS = 60
 
 
 def compare(calls: Iterable[dict[str, Any]], records: Iterable[dict[str, Any]], members: Collection[int]) -> tuple[list[str], str]:
@@ -26,28 +30,38 @@ def compare(calls: Iterable[dict[str, Any]], records: Iterable[dict[str, Any]], 
             answered.add(call["request"])
             sent.add(call["brings"])
     answered.discard(None)
+    sent.discard(None)
     counts: Counter[str] = Counter()
+    addenda: Counter[str] = Counter()
     written = set()
     for record in records:
-        counts[record["requestID"]] += "addendum" not in record
+        request, version = record["requestID"], (record["requestParameters"] or {}).get("clientRequestToken")
+        if request in answered or version in sent:
+            (addenda if "addendum" in record else counts)[request] += 1
         if "errorCode" not in record:
-            written.add((record["requestParameters"] or {}).get("clientRequestToken"))
+            written.add(version)
     wrong = {
         "answers without a record": [request for request in answered if counts[request] == 0],
-        "answers with several records": [request for request in answered if counts[request] > 1],
+        "calls with too many records": [request for request, count in (counts | addenda).items() if count > 1],
         "versions without a record of their write": list((sent & seen) - written),
     }
     findings = [f"{what}: {len(ids):,}, such as {', '.join(sorted(ids)[:SHOWN_MAX])}" for what, ids in wrong.items() if ids]
     if not answered:
         findings.append("no member has answered a call, so the trails show nothing")
-    return findings, f"{len(answered):,} answers and {len(sent & seen):,} versions looked for"
+    amended = len(answered & set(addenda))
+    return findings, f"{len(answered):,} answers ({amended:,} with an addendum) and {len(sent & seen):,} versions looked for"
 
 
 def check(cluster: Cluster, call_files: list[Path]) -> tuple[list[str], str]:
     """Of a cluster that is healthy again."""
-    try:
-        cluster.ask(cluster.program.verify_trails)
-        records = cluster.ask(cluster.program.audit_records)
-    except Refused as refused:
-        return [f"the audit trails are not whole: {refused}"], "not whole"
-    return compare(lines(call_files), map(json.loads, records), cluster.nodes)
+    deadline = time.monotonic() + LATE_SECONDS
+    while True:
+        try:
+            cluster.ask(cluster.program.verify_trails)
+            records = cluster.ask(cluster.program.audit_records)
+        except Refused as refused:
+            return [f"the audit trails are not whole: {refused}"], "not whole"
+        findings, summary = compare(lines(call_files), map(json.loads, records), cluster.nodes)
+        if not findings or time.monotonic() > deadline:
+            return findings, summary
+        time.sleep(1)

@@ -25,7 +25,8 @@ WRITE, READ, LATE = record("write", "answered"), record("read"), record("late", 
 
 
 def test_trails_that_have_everything_pass() -> None:
-    assert compare(CALLS, [WRITE, READ, LATE, record("write", "answered", addendum={})], MEMBERS) == ([], "2 answers and 2 versions looked for")
+    findings, summary = compare(CALLS, [WRITE, READ, LATE, record("write", "answered", addendum={})], MEMBERS)
+    assert (findings, summary) == ([], "2 answers (1 with an addendum) and 2 versions looked for")
 
 
 @pytest.mark.parametrize(
@@ -33,7 +34,8 @@ def test_trails_that_have_everything_pass() -> None:
     [
         ([WRITE, LATE], "answers without a record: 1, such as read"),
         ([{**WRITE, "addendum": {}}, READ, LATE], "answers without a record: 1, such as write"),
-        ([WRITE, READ, READ, LATE], "answers with several records: 1, such as read"),
+        ([WRITE, READ, READ, LATE], "calls with too many records: 1, such as read"),
+        ([WRITE, READ, LATE, LATE], "calls with too many records: 1, such as late"),
         ([WRITE, READ], "versions without a record of their write: 1, such as cut short"),
         ([WRITE, READ, record("late", "cut short", errorCode="Refused")], "versions without a record of their write: 1, such as cut short"),
     ])
