@@ -65,6 +65,8 @@ def test_each_change_is_found_at_its_record(audited):
     [finding] = verdicts(audited)[0]["findings"]
     assert finding["file"] == file.name and finding["unchecked_through"] >= len(good)
     assert f"audit/{file.name}" in conclave("audit", "verify", "--data-dir", audited.data).stdout
+    overwrite(file, b"".join(changes[15]))
+    assert len(records(audited, "--action", "ListSecrets")) == 19
     overwrite(file, b"".join(good))
     assert first_bad(audited) == []
 
@@ -95,7 +97,7 @@ def test_a_file_that_is_missing_between_two_others_is_called_so(audited):
     middle.unlink()
     [finding] = verdicts(audited)[0]["findings"]
     assert (finding["record"], finding["unchecked_through"]) == (int(middle.stem), int(newest.stem) - 1)
-    assert finding["problem"].startswith("a file that began with it is missing")
+    assert (finding["problem"], finding["file"]) == ("its file is missing", middle.name)
 
 
 def test_an_older_copy_stays_found_while_the_trail_grows_over_it(audited):

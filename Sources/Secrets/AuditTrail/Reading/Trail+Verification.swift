@@ -6,7 +6,7 @@ package struct Verification: Codable, Sendable {
         /// The first one that is not as it was written.
         package let record: UInt64
         package let problem: String
-        /// The name of the file in which that was found.
+        /// The name of the file that is bad or missing, if that is known.
         package fileprivate(set) var file: String?
         /// The last record of that file, if the check could not go on to it.
         package fileprivate(set) var uncheckedThrough: UInt64?
@@ -74,10 +74,13 @@ package struct Verification: Codable, Sendable {
         }
         guard reached.count == file.last else {
             // A file seems to reach to the next one that is there.
-            let problem =
-                content.withFrames { $0.last?.head.count ?? 0 } > reached.count
-                ? "it was changed, moved or removed" : "a file that began with it is missing, or the file before is cut off or spoiled from here on"
-            return find(reached.count + 1, problem, in: name, uncheckedThrough: file.last)
+            let next = TrailFile(first: reached.count + 1, last: file.last)
+            let hasMore = content.withFrames { $0.last?.head.count ?? 0 } > reached.count
+            if !hasMore, try directory.summary(of: file)?.describes(content) == true {
+                return find(next.first, "its file is missing", in: directory.name(of: next), uncheckedThrough: file.last)
+            }
+            let problem = hasMore ? "it was changed, moved or removed" : "its file is cut off or spoiled from here on, or the next one is missing"
+            return find(next.first, problem, in: name, uncheckedThrough: file.last)
         }
         head = reached
         if try directory.summary(of: file).map({ !$0.describes(content) }) ?? isPacked {

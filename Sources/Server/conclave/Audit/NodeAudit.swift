@@ -83,7 +83,7 @@ final class NodeAudit: Sendable {
                 anchoredCount.store(anchoring.anchored.count, ordering: .relaxed)
                 if hasMore { bell.continuation.yield() }
                 guard let loss else { continue }
-                logger.error("records of the audit trail were changed or removed while this node was stopped", metadata: ["records": "\(loss)"])
+                logger.error("records of the audit trail were changed or removed before this node started", metadata: ["records": "\(loss)"])
                 trail.note(AuditFields(.act, "AuditRecordsLost", ["from": "\(loss.lowerBound)", "through": "\(loss.upperBound)"]).with(.failed))
             } catch {
                 // Others tell of a cluster that takes no writes, and a metric shows what waits.

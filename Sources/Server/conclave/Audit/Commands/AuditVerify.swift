@@ -64,7 +64,7 @@ private struct TrailReport: Encodable {
 
 extension Verification.Finding {
     fileprivate var text: String {
-        "Record \(record): \(problem)." + (file.map { " The check was in audit/\($0)." } ?? "")
+        "Record \(record): \(problem)." + (file.map { " The file is audit/\($0)." } ?? "")
             + (uncheckedThrough.map { " The records behind it are not checked, through \($0)." } ?? "")
     }
 }
