@@ -52,7 +52,7 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
     for _ in range(2 * rounds):
         say(f"{nodes} node(s) with and without an audit trail, round {len(rates) + 1} of {rounds}")
         with ExitStack() as stack:
-            # Now the one is first in all, now the other.
+            # The clusters swap places each round, so that neither is always started and loaded first.
             order = -1 if len(rates) % 2 else 1
             clusters = [start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)[::order]]
             leaders = [cluster.leader() for cluster in clusters]

@@ -22,19 +22,8 @@ package struct AuditFields: Equatable, Sendable {
 
     /// What is not UTF-8 is mended when it is read.
     package mutating func add(_ field: AuditField, utf8: RawSpan) {
-        guard utf8.byteCount < 0x80 else {
-            bytes.append(field.rawValue)
-            return bytes.write(field: utf8)
-        }
-        // The same in one step, as nearly all are that short.
-        bytes.append(addingCapacity: 2 + utf8.byteCount) { output in
-            output.append(field.rawValue)
-            output.append(UInt8(utf8.byteCount))
-            output.withUnsafeMutableBufferPointer { space, count in
-                utf8.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(space)[count...]).copyMemory(from: $0) }
-                count += utf8.byteCount
-            }
-        }
+        bytes.append(field.rawValue)
+        bytes.write(field: utf8)
     }
 
     package mutating func add(_ others: AuditFields) { bytes += others.bytes }

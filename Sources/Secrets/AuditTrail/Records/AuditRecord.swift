@@ -18,7 +18,8 @@ package struct AuditRecord: Equatable, Sendable {
     /// Behind its length.
     package func write(to bytes: inout [UInt8]) {
         bytes.write(count: Self.headByteCount + fields.bytes.count, .uint32)
-        withUnsafeBytes(of: (time.bigEndian, request.high.bigEndian, request.low.bigEndian)) { bytes.write(raw: $0.bytes) }
+        bytes.write(time)
+        request.write(to: &bytes)
         bytes.write(raw: fields.bytes)
     }
 
@@ -73,7 +74,7 @@ package struct AuditID: Hashable, Codable, Sendable, CustomStringConvertible {
         return AuditID(high: bits.high, low: bits.low)
     }
 
-    package func write(to bytes: inout some ByteWriter) { withUnsafeBytes(of: (high.bigEndian, low.bigEndian)) { bytes.write(raw: $0.bytes) } }
+    package func write(to bytes: inout some ByteWriter) { bytes.write(UInt128(high) << 64 | UInt128(low)) }
 
     package var description: String {
         var text = [UInt8](capacity: 36)
