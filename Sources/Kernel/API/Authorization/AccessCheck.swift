@@ -22,7 +22,10 @@ package struct AccessCheck {
 
     /// - Parameter input: See ``Operation/condition(_:of:)``.
     package init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ input: @escaping ConditionValues) throws(APIError) {
-        let description = try Self.describe(resource, call, rights, input)
+        try self.init(call, rights, on: resource, try Self.describe(resource, call, rights, input))
+    }
+
+    init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ description: ResourceDescription) throws(APIError) {
         guard let name = description.name else { throw .invalidName }
         (self.resource, self.name, shown, policy, ownDecision) = (resource, name, description.shown, description.policy, description.decide)
         facts = RequestFacts(call: call, rights: rights, resource: description.facts, input: description.conditions)
