@@ -62,12 +62,29 @@ package enum PutResourcePolicy: SecretOperation {
 }
 
 /// DeleteResourcePolicy (behaviour 3.16): succeeds without a policy, too.
+///
+/// Then it is answered as a read, without an entry in the log: External Secrets Operator calls it at every refresh of a PushSecret.
 enum DeleteResourcePolicy: SecretOperation {
     static let name = "DeleteResourcePolicy"
 
     static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput> {
         try PolicyName.checkWritable(input.policyName)
-        return try call.change(secret) { secret in .deleteResourcePolicy(secret) }.map { outcome throws(APIError) in
+        return try call.current().flatMap { call throws(APIError) in
+            // A root's key may have been disabled while this node was behind. For a change, `apply` would tell.
+            _ = try call.services.authorizer.rights(of: call)
+            return try call.require(secret).flatMap { record throws(APIError) in
+                // A replica in another region refuses, whether it has a policy or not.
+                guard record.refusalOfChanges == nil else { return try delete(from: secret, call) }
+                return try call.policy(secret).flatMap { found throws(APIError) in
+                    guard found.policy == nil else { return try delete(from: secret, call) }
+                    return .now(PolicyOutput(secret: SecretOutput(found.arn)))
+                }
+            }
+        }
+    }
+
+    private static func delete(from secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput> {
+        try call.change(secret) { secret in .deleteResourcePolicy(secret) }.map { outcome throws(APIError) in
             PolicyOutput(secret: try SecretOutput(outcome))
         }
     }
