@@ -1,6 +1,6 @@
--- wrk: prepared requests of one length, one after the other. When a thread's share is used up, it stops or begins again.
--- Arguments: the file that holds them, the length of one, the number of wrk's threads, "once" or "again".
--- What is sent in the first half second is not counted: the connections are made then.
+-- wrk: prepared requests, one after the other. When a thread's share is used up, it stops or begins again.
+-- Arguments: the file that holds them, each followed by a zero byte; the number of wrk's threads; "once" or "again".
+-- What is sent in the first half second does not count for the rate: the connections are made then.
 local ffi = require("ffi")
 ffi.cdef [[
     typedef struct { long seconds, nanoseconds; } clock_reading;
@@ -23,10 +23,15 @@ end
 
 function init(arguments)
     all = assert(io.open(arguments[1], "rb")):read("*a")
-    length = tonumber(arguments[2])
-    stride = tonumber(arguments[3])
-    again = arguments[4] == "again"
-    count = #all / length
+    stride = tonumber(arguments[2])
+    again = arguments[3] == "again"
+    -- Offsets, not strings: LuaJIT keeps all strings in one hash table, where similar long ones collide.
+    ends, count = {[0] = 0}, 0
+    while ends[count] < #all do
+        ends[count + 1] = all:find("\0", ends[count] + 1, true)
+        count = count + 1
+    end
+    opening = all:sub(1, ends[1] - 1)
     place = place or 0 -- unset only in the state that wrk uses to look at the script
     first = place
     counted = 0
@@ -35,7 +40,7 @@ end
 function request()
     if place >= count and not again then
         wrk.thread:stop()
-        return all:sub(1, length)
+        return opening
     end
     last = microseconds()
     began = began or last
@@ -44,9 +49,9 @@ function request()
         counted = counted + 1
     end
     if count == 1 then
-        return all
+        return opening
     end
-    local text = all:sub(place * length + 1, (place + 1) * length)
+    local text = all:sub(ends[place] + 1, ends[place + 1] - 1)
     place = place + stride
     if place >= count and again then
         place = first

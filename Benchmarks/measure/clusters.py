@@ -75,14 +75,14 @@ class Door:
 class Conclave:
     name = "Conclave"
 
-    def __init__(self, folder: Path, stack: ExitStack, program: Path | None = None) -> None:
+    def __init__(self, folder: Path, stack: ExitStack, program: Path | None = None, *, has_trail: bool = False) -> None:
         """`program`: the executable of another release."""
         folder.mkdir()
         network = DirectNetwork()
         stack.callback(network.remove)
         self.cluster = Cluster(
             folder, "", Program(program or executable(REPOSITORY)), network, stack, images=False, throttles=False, true_clocks=True,
-            options=without_trail(program))
+            options=[] if has_trail else without_trail(program))
         self.cluster.start(NODES, lambda words: None)
         told = json.loads(self.cluster.clients_file.read_text())
         self._signer = Signer(told["access_key_id"], told["secret_access_key"], told["region"])

@@ -28,6 +28,8 @@ VALUE_BYTES = 1024
 # A PutSecretValue run spreads over secrets so that none nears the limit of about 100 versions.
 VERSIONS_PER_SECRET = 60
 RESTART_SECONDS = 120
+# Three idle nodes need less.
+QUIET_CORES = 0.15
 
 
 def without_trail(program: str | Path | None = None) -> list[str]:
@@ -92,11 +94,10 @@ def wrk_command(
     url: str, requests: Sequence[bytes], file: Path, *, again: bool, seconds: int, threads: int, connections: int = CONNECTIONS
 ) -> List[str]:
     """Writes the requests into the file."""
-    assert len({len(request) for request in requests}) == 1, "requests of one length were expected"
-    file.write_bytes(b"".join(requests))
+    file.write_bytes(b"\0".join([*requests, b""]))
     return [
         "wrk", "-t", str(threads), "-c", str(connections), "-d", f"{seconds}s", "--timeout", "10s", "-s", str(SCRIPT), url, "--",
-        str(file), str(len(requests[0])), str(threads), "again" if again else "once",
+        str(file), str(threads), "again" if again else "once",
     ]
 
 
@@ -110,7 +111,7 @@ def wrk_result(url: str, output: str) -> Any:
     if line is None:
         raise SystemExit(f"wrk failed: {output}")
     result = json.loads(line[len("RESULT "):])
-    if result["refused"] or not result["rate"]:
+    if result["refused"] or not result["count"]:
         raise SystemExit(f"{url} refused requests: {result}")
     if result["broken"]:
         say(f"  note: {result['broken']} broken connections at {url}")
@@ -222,7 +223,7 @@ def secrets_for_puts(node: Target, count: int, prefix: str) -> List[str]:
 
 
 def signed_puts(node: Target, names: Sequence[str], count: int) -> List[bytes]:
-    """PutSecretValue requests of one length, with a token of its own each."""
+    """PutSecretValue requests with a token of its own each."""
     text = value()
     return [
         node.sign(
@@ -230,3 +231,12 @@ def signed_puts(node: Target, names: Sequence[str], count: int) -> List[bytes]:
         ).render()
         for number in range(count)
     ]
+
+
+def wait_until_quiet(pids: Sequence[int]) -> None:
+    """Until the servers have done what they put off: commits, dates of access, copies of the trail."""
+    for _ in range(100):
+        before = cpu_seconds(pids)
+        time.sleep(0.1)
+        if cpu_seconds(pids) - before < 0.1 * QUIET_CORES:
+            return
