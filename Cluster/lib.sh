@@ -175,6 +175,11 @@ build_release() {
     (cd "$root" && CONCLAVE_PRODUCTS_ONLY=1 "${release_build[@]}")
 }
 
+# check_registry VARIABLE: it names a place in a registry.
+check_registry() {
+    [[ "${!1:-}" =~ ^[a-z0-9.-]+(:[0-9]+)?(/[a-z0-9._-]+)*$ ]] || fail "set $1 to a host and a path in lower case, like registry.example.org/team."
+}
+
 # ---------------------------------------------------------------- nodes
 
 check_region() {

@@ -48,7 +48,8 @@ def database() -> Iterator[Database]:
 def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Database) -> None:
     headings = re.findall(r"^#+ (.+)", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
     printed = [block for heading in headings for block in blocks("README.md", heading)]
-    start, first_use, aws_clients, look, rotate, application, crash, regions, stop = printed
+    # Tests/Deploy installs the package, and Tests/Kubernetes types the chart's commands.
+    start, _package, _chart, first_use, aws_clients, look, rotate, application, crash, regions, stop = printed
 
     up, tests = start.splitlines()
     assert tests.startswith("./Tests/run ")
