@@ -11,12 +11,13 @@
 /// | set | add `element`; look `element`; list | look: `found`; list: `elements` |
 /// | labels | move `label`, `from`, `to`; read; initial | move: `done`; read and initial: `holders`, label to version |
 /// | names | create `token`; delete; restore; purge; look | look: `state` (absent, live, deleted), `token`; else: `done` |
+/// | parameter | put `value`; create `value`; delete; get | get: `value`, `version` (0: absent); else: `done`, and `version` if written |
 ///
-/// A register also has `settle`: what the end of the run tells about its writes, as `present` and `absent` values.
+/// A register or a parameter also has `settle`: what the end of the run tells about its writes, as `present` and `absent` values.
 /// Further members are for people and are not read.
 struct HistoryLine: Decodable {
     enum Model: String, Decodable, CaseIterable {
-        case register, set, labels, names
+        case register, set, labels, names, parameter
     }
 
     enum Outcome: String, Decodable {
@@ -40,6 +41,7 @@ struct HistoryLine: Decodable {
 
     struct Answer: Decodable {
         var value: UInt64?
+        var version: UInt64?
         var done: Bool?
         var found: Bool?
         var elements: [String]?

@@ -28,6 +28,11 @@ struct Translation {
             let operations = try calls.map { line throws(HistoryProblem) in try operation(line, try Self.labels(line, names)) }
             return check(
                 LabelModel(initial: names.holders(initial)), operations, kind: model, key: key, stepCountMax: stepCountMax) { _ in .unknown }
+        case .parameter:
+            let operations = try calls.map { line throws(HistoryProblem) in try operation(line, try Self.parameter(line)) }
+            return check(ParameterModel(), operations, kind: model, key: key, stepCountMax: stepCountMax) { input in
+                ParameterModel().trace(of: input).map(settled.fate) ?? .unknown
+            }
         case .set: return try setVerdict(key, calls)
         }
     }
@@ -68,6 +73,20 @@ struct Translation {
                 .compareAndSet(.value(try required(line, line.args?.expected, "expected")), new: try required(line, line.args?.value, "value")),
                 line.result?.done.map { $0 ? .written(version: nil) : .mismatch(value: nil, version: nil) }
             )
+        default: throw unknown(line)
+        }
+    }
+
+    private static func parameter(_ line: HistoryLine) throws(HistoryProblem) -> Asked<ParameterModel> {
+        let (result, isRefused) = (line.result, line.result?.done == false)
+        let written: ParameterModel.Output? = isRefused ? .refused : result?.version.map { .written(version: $0) }
+        switch line.op {
+        case "put": return Asked(.put(try required(line, line.args?.value, "value")), written)
+        case "create": return Asked(.create(try required(line, line.args?.value, "value")), written)
+        case "delete": return Asked(.delete, result?.done.map { $0 ? .deleted : .refused })
+        case "get":
+            guard let value = result?.value, let version = result?.version else { return Asked(.get, nil) }
+            return Asked(.get, .read(ParameterModel.State(value: value, version: version)))
         default: throw unknown(line)
         }
     }
