@@ -36,7 +36,7 @@ package struct AgentCommands: AsyncParsableCommand {
         @Option(help: "USER or USER:GROUP who may read the token file. (default: the agent's user)")
         var tokenOwner: String?
 
-        @Option(help: "A secret to keep in a file: NAME=PATH, or NAME#member=PATH for one member of its JSON. Can be repeated.")
+        @Option(help: "A secret to keep in a file: NAME=PATH, NAME#member=PATH for a member of its JSON, or ssm:NAME=PATH. Can be repeated.")
         var secret: [String] = []
 
         @Option(help: "A template whose result to keep in a file: TEMPLATE=PATH; see 'conclave help render'. Can be repeated.")

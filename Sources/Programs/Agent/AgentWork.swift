@@ -69,12 +69,12 @@ struct AgentWork: Sendable {
     private var refreshPause: Swift.Duration { .seconds(duties.refreshSeconds ?? Self.refreshSecondsDefault) }
 
     private func watch(into inbox: ChangeInbox) -> Task<Void, Never> {
-        let names = Set(duties.files.flatMap(\.secretIDs)).sorted()
-        guard !names.isEmpty else { return Task { inbox.add(.readAgain) } }
+        let references = duties.files.flatMap(\.references)
+        guard !references.isEmpty else { return Task { inbox.add(.readAgain) } }
         // An agent that polls by itself needs no polls of the watcher.
         let pollInterval = duties.refreshSeconds == nil ? refreshPause : .seconds(86_400)
         let watcher = SecretWatcher(
-            WatchTargets(names: names), settings: configuration.settings, nodes: nodes, pollInterval: pollInterval, logger: logger,
+            WatchTargets(references), settings: configuration.settings, nodes: nodes, pollInterval: pollInterval, logger: logger,
             credentials: { [served] in served.current })
         return Task { await inbox.fill(from: watcher) }
     }

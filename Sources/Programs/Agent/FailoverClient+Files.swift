@@ -20,8 +20,8 @@ extension FailoverClient {
             return (contents, readings)
         } catch {
             var suggestion: String?
-            if Self.codesOfMistypedNames.contains(error.code ?? ""), let failed = references.first(where: { (try? readings.reading(of: $0)) == nil })
-            {
+            let failed = references.first { (try? readings.reading(of: $0)) == nil }
+            if Self.codesOfMistypedNames.contains(error.code ?? ""), let failed, failed.source.kind == .secret {
                 suggestion = await self.suggestion(for: failed.source.id)
             }
             await close()

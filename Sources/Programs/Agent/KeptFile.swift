@@ -34,13 +34,13 @@ struct KeptFile: Sendable {
 
     var templatePath: String? { if case .template(let template) = origin { template.path } else { nil } }
 
-    /// The names and ARNs of its secrets.
+    /// The names and ARNs of its secrets and parameters.
     var secretIDs: Set<String> { Set(references.map(\.source.id)) }
 
     /// For errors.
     var use: String {
         switch origin {
-        case .value(let reference): "the file of the secret \(reference.source.id)"
+        case .value(let reference): "the file of the \(reference.source.kind) \(reference.source.id)"
         case .template(let template): "the result of the template \(template.path)"
         }
     }
@@ -48,7 +48,7 @@ struct KeptFile: Sendable {
     /// For the log.
     var facts: Logger.Metadata {
         switch origin {
-        case .value(let reference): ["secret": "\(reference.source.id)", "path": "\(file.path)"]
+        case .value(let reference): [reference.source.kind.rawValue: "\(reference.source.id)", "path": "\(file.path)"]
         case .template(let template): ["template": "\(template.path)", "path": "\(file.path)"]
         }
     }
@@ -68,9 +68,9 @@ struct KeptFile: Sendable {
     func logWrite(from readings: Readings, to logger: Logger) {
         let used = readings.distinctReadings(of: references)
         switch origin {
-        case .value:
+        case .value(let reference):
             let version = used.map(\.versionID).joined()
-            logger.notice("wrote the value of a secret to its file", metadata: facts.merging(["version": "\(version)"]) { $1 })
+            logger.notice("wrote the value of a \(reference.source.kind) to its file", metadata: facts.merging(["version": "\(version)"]) { $1 })
         case .template:
             let versions = Logger.MetadataValue.array(used.map { "\($0.name) \($0.versionID)" })
             logger.notice("wrote the result of a template to its file", metadata: facts.merging(["versions": versions]) { $1 })

@@ -12,9 +12,11 @@ struct NamedSecret {
     var id: String
     var client: FailoverClient
 
-    /// - Throws: For a reference to a member or a version, which only `get` takes.
+    /// - Throws: For a reference to a member, a version or a parameter, which only `get` takes.
     init(_ id: String, _ options: ClientOptions) throws {
-        guard try Given(text: id, origin: "SECRET").read(Reference.read) == Reference(id: id) else {
+        let reference = try Given(text: id, origin: "SECRET").read(Reference.read)
+        guard reference.source.kind == .secret else { throw ValidationError("this command takes only secrets; for a parameter, use 'aws ssm'") }
+        guard reference == Reference(id: id) else {
             throw ValidationError("this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret edit NAME'")
         }
         (self.id, client) = (id, try options.client())
@@ -41,7 +43,9 @@ struct NamedSecret {
 
     mutating func read(_ reference: Reference) async throws -> Reading {
         let readings = try await client.read([reference])
-        do throws(ClientFailure) { return try readings.reading(of: reference) } catch { throw await explained(error) }
+        do throws(ClientFailure) { return try readings.reading(of: reference) } catch {
+            throw reference.source.kind == .secret ? await explained(error) : CommandFailure(description: error.description)
+        }
     }
 
     /// Makes a version current, unless another version than `old` is current by now. The cluster decides both in one step.

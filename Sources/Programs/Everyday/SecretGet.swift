@@ -16,7 +16,7 @@ struct SecretGet: AsyncParsableCommand {
               conclave secret get 'prod/db#password'
             """)
 
-    @Argument(help: "Name or ARN of the secret; NAME#member for one member.", completion: .secretName)
+    @Argument(help: "Name or ARN of the secret; NAME#member for one member; ssm:NAME for a parameter.", completion: .secretName)
     var secret: String
 
     @Option(help: "Read the version with this label. (default: AWSCURRENT)")

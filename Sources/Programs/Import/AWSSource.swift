@@ -62,7 +62,7 @@ struct AWSSource: ImportSource {
         return .success(imported)
     }
 
-    private static func tags(_ json: JSONValue?) -> [(key: String, value: String)] {
+    static func tags(_ json: JSONValue?) -> [(key: String, value: String)] {
         guard case .array(let tags)? = json else { return [] }
         return tags.compactMap { tag in
             guard let key = tag["Key"]?.text, !key.lowercased().hasPrefix("aws:") else { return nil }

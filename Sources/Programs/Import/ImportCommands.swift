@@ -30,24 +30,42 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
 
         func take(_ source: some ImportSource) async throws {
-            let settings = try ClientSettings(try identity.source())
-            let connection = SteadyConnection(endpoint: settings.endpoint, authoritiesFile: settings.authoritiesFile)
-            let credentials = try await RenewingCredentials(settings)
-            var run = ImportRun(
-                into: SecretsClient(connection, region: settings.region, credentials: credentials), isDryRun: dryRun, overwrites: overwrite)
+            var run = ImportRun(into: try await cluster(), isDryRun: dryRun, overwrites: overwrite)
             var source = source
             source.prepare(for: run.cluster)
-            var report = ImportReport(dryRun: dryRun)
+            try await report(ofParameters: false) {
+                guard let item = try await source.next() else { return nil }
+                return try await run.take(item)
+            }
+        }
+
+        func take(parameters source: ParameterSource) async throws {
+            var (run, source) = (ParameterImport(cluster: try await cluster(), isDryRun: dryRun, overwrites: overwrite), source)
+            try await report(ofParameters: true) {
+                guard let item = try await source.next() else { return nil }
+                return try await run.take(item.parameter, named: item.name)
+            }
+        }
+
+        private func cluster() async throws -> SecretsClient {
+            let settings = try ClientSettings(try identity.source())
+            let connection = SteadyConnection(endpoint: settings.endpoint, authoritiesFile: settings.authoritiesFile)
+            return SecretsClient(connection, region: settings.region, credentials: try await RenewingCredentials(settings))
+        }
+
+        /// - Parameter takeNext: Returns nil at the end.
+        private func report(ofParameters: Bool, _ takeNext: () async throws -> ImportReport.Entry?) async throws {
+            var report = ImportReport(dryRun: dryRun, isOfParameters: ofParameters)
             do {
                 let work = dryRun ? "Comparing" : "Importing"
                 let progress = ProgressLine(work)
                 defer { progress.end() }
-                while let item = try await source.next() {
-                    report.secrets.append(try await run.take(item))
-                    progress.update("\(work): \(report.secrets.count) done")
+                while let entry = try await takeNext() {
+                    report.entries.append(entry)
+                    progress.update("\(work): \(report.entries.count) done")
                 }
             } catch {
-                if !report.secrets.isEmpty { show(report) }
+                if !report.entries.isEmpty { show(report) }
                 throw error
             }
             show(report)
@@ -59,13 +77,13 @@ package struct ImportCommands: AsyncParsableCommand {
 
     struct FromAWS: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "aws", abstract: "Import all secrets of an account and region, with versions, labels, tags and descriptions.",
+            commandName: "aws", abstract: "Import all secrets or parameters of an account and region, with versions, labels, tags and descriptions.",
             discussion: """
                 Example:
                   conclave import aws --from-endpoint-url https://secretsmanager.us-east-1.amazonaws.com --from-region us-east-1 --from-profile old --dry-run
                 """)
 
-        @Option(help: "The source: https://secretsmanager.REGION.amazonaws.com, or another cluster.")
+        @Option(help: "The source: https://secretsmanager.REGION.amazonaws.com (ssm.REGION... with --parameters), or another cluster.")
         var fromEndpointUrl: String
         @Option(help: "Their region.")
         var fromRegion: String
@@ -75,7 +93,18 @@ package struct ImportCommands: AsyncParsableCommand {
         var fromCaBundle: String?
         @Flag(help: "Also import versions without a label: the newest 50.")
         var history = false
+        @Flag(help: "Import the parameters of Parameter Store instead of the secrets, always with their history.")
+        var parameters = false
         @OptionGroup var target: Target
+
+        /// AWS has a host for each service, and the wrong one answers with an error that does not say so.
+        func validate() throws {
+            guard fromEndpointUrl.contains(".amazonaws.com") else { return }
+            if !parameters, fromEndpointUrl.hasPrefix("https://ssm.") { throw ValidationError("that source has parameters; add --parameters") }
+            if parameters, fromEndpointUrl.hasPrefix("https://secretsmanager.") {
+                throw ValidationError("that source has no parameters; give --from-endpoint-url https://ssm.REGION.amazonaws.com")
+            }
+        }
 
         func run() async throws {
             let endpoint = try Given(text: fromEndpointUrl, origin: "--from-endpoint-url").read(APIEndpoint.read)
@@ -84,8 +113,9 @@ package struct ImportCommands: AsyncParsableCommand {
             let settings = ClientSettings(endpoint: endpoint, region: region, authoritiesFile: fromCaBundle, identity: identity)
             let credentials = try await RenewingCredentials(settings)
             let tls = ClientTLS(authorities: fromCaBundle, advice: "give its authority with --from-ca-bundle")
-            let connection = SteadyConnection(endpoint: endpoint, tls: tls)
-            try await target.take(AWSSource(SecretsClient(connection, region: region, credentials: credentials), takesHistory: history))
+            let source = SecretsClient(SteadyConnection(endpoint: endpoint, tls: tls), region: region, credentials: credentials)
+            if parameters { return try await target.take(parameters: ParameterSource(source)) }
+            try await target.take(AWSSource(source, takesHistory: history))
         }
     }
 

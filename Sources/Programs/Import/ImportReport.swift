@@ -1,6 +1,6 @@
 internal import CommandLine
 
-/// What became of each secret. Holds names and reasons, never a value.
+/// What became of each secret or parameter. Holds names and reasons, never a value.
 struct ImportReport: Encodable {
     enum Result: String, Encodable, CaseIterable {
         case created, completed, overwritten, equal, different, refused
@@ -15,17 +15,26 @@ struct ImportReport: Encodable {
         var reason: String?
     }
 
-    let dryRun: Bool
-    var secrets: [Entry] = []
+    private enum CodingKeys: CodingKey { case dryRun, secrets, parameters }
 
-    var isWhole: Bool { secrets.allSatisfy(\.result.isWhole) }
+    let dryRun: Bool
+    let isOfParameters: Bool
+    var entries: [Entry] = []
+
+    func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(dryRun, forKey: .dryRun)
+        try container.encode(entries, forKey: isOfParameters ? .parameters : .secrets)
+    }
+
+    var isWhole: Bool { entries.allSatisfy(\.result.isWhole) }
 
     var text: String {
-        let lines = secrets.map { entry in
+        let lines = entries.map { entry in
             entry.result.rawValue.padded(to: 12) + (entry.name + (entry.reason.map { ": " + $0 } ?? "")).asOneLine + "\n"
         }
         let counts = Result.allCases.compactMap { result in
-            let count = secrets.count(where: { $0.result == result })
+            let count = entries.count(where: { $0.result == result })
             return count == 0 ? nil : "\(count) \(result.rawValue)"
         }
         let sum = counts.isEmpty ? "There is nothing to import." : counts.joined(separator: ", ") + "."

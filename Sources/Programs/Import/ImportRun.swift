@@ -208,10 +208,14 @@ struct ImportRun {
     static func writeCreation(of secret: ImportedSecret, _ name: String, to json: inout JSONWriter) {
         json.member("Name", name)
         if let description = secret.description { json.member("Description", description) }
-        guard !secret.tags.isEmpty else { return }
+        writeTags(secret.tags, to: &json)
+    }
+
+    static func writeTags(_ tags: [(key: String, value: String)], to json: inout JSONWriter) {
+        guard !tags.isEmpty else { return }
         json.name("Tags")
         json.beginArray()
-        for tag in secret.tags {
+        for tag in tags {
             json.beginObject()
             json.member("Key", tag.key)
             json.member("Value", tag.value)

@@ -9,11 +9,12 @@ internal import Processes
 /// `conclave run`: starts a program with secrets in its environment.
 package struct RunCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Start a program with secrets in its environment.",
+        commandName: "run", abstract: "Start a program with secrets and parameters in its environment.",
         usage: "conclave run [<options>] -- <program> [<argument> ...]",
         discussion: """
             If a secret is missing or refused, the program does not start and the exit status is 125. Otherwise the status is the program's. \
-            Whoever can write a secret can steer the program that gets it.
+            Whoever can write a secret can steer the program that gets it. A name or folder that begins with ssm: is one of Parameter Store, \
+            like ssm:/prod/app/.
 
             Example:
               conclave run --env DB_PASSWORD=prod/db#password --restart -- ./app
@@ -103,7 +104,7 @@ package struct RunCommand: AsyncParsableCommand {
 
         // From here on the supervisor ends the process.
         while !restart { try await Task.sleep(for: .seconds(86_400)) }
-        let targets = WatchTargets(names: Set(selection.references.map(\.source.id)).sorted(), prefixes: selection.folders)
+        let targets = WatchTargets(selection.references, prefixes: selection.folders, paths: selection.paths)
         let nodes = fetcher.client.nodes
         let watcher = SecretWatcher(targets, settings: client.settings, nodes: nodes, pollInterval: pollInterval, logger: logger)
         var refresher = Refresher(fetcher: fetcher, supervisor: supervisor, logger: logger, warnings: variables.warnings)

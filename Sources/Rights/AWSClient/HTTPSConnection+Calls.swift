@@ -10,15 +10,16 @@ extension HTTPSConnection {
     /// Calls an operation of Secrets Manager, or of another service that speaks AWS JSON 1.1.
     ///
     /// - Parameters:
-    ///   - service: As targets begin. Signatures have it in lower case.
+    ///   - service: As targets begin. Signatures have it in lower case, except for Parameter Store's.
     ///   - write: Writes the members of the request.
     package func call(
         _ operation: String, of service: String = "secretsmanager", as credentials: AccessCredentials, region: String,
         _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
-        let body = Self.body(write)
-        return SecretsAnswer(
-            try await post(target: "\(service).\(operation)", service: service.lowercased(), body: body, as: credentials, region: region))
+        let (body, isSSM) = (Self.body(write), service == ParameterEntry.service)
+        let answer = try await post(
+            target: "\(service).\(operation)", service: isSSM ? "ssm" : service.lowercased(), body: body, as: credentials, region: region)
+        return SecretsAnswer(answer, hasParameters: isSSM && operation.hasPrefix("GetParameter"))
     }
 
     /// The same for a service whose targets do not begin with its name, and with the answer as it came.

@@ -2,7 +2,7 @@ package import Crypto
 internal import Encodings
 package import JSON
 
-/// What Secrets Manager answers: that of a cluster, or AWS's.
+/// What Secrets Manager or Parameter Store answers: that of a cluster, or AWS's.
 package struct SecretsAnswer: Sendable {
     /// A page of secrets, each with 50 tags, has more than the reader takes by itself.
     private static let valuesMax = 100_000
@@ -12,11 +12,12 @@ package struct SecretsAnswer: Sendable {
     /// Nil for what is no JSON.
     package let members: JSONValue?
 
-    package init(_ answer: ClusterAnswer) {
+    /// - Parameter hasParameters: Whether a member `Value` is that of a parameter, and not of a tag.
+    package init(_ answer: ClusterAnswer, hasParameters: Bool = false) {
         status = answer.status
         var limits = JSONLimits()
         limits.values = Self.valuesMax
-        members = try? JSONReader.read(answer.body.bytes, secretMembers: Self.secretMembers, limits: limits)
+        members = try? JSONReader.read(answer.body.bytes, secretMembers: hasParameters ? ["Value"] : Self.secretMembers, limits: limits)
     }
 
     /// Of an error.

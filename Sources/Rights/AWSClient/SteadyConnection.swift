@@ -77,7 +77,7 @@ package struct SteadyConnection {
     }
 }
 
-/// Secrets Manager of a cluster, or AWS's, for one caller.
+/// Secrets Manager and Parameter Store of a cluster, or AWS's, for one caller.
 package struct SecretsClient {
     private var connection: SteadyConnection
     private let region: String
@@ -91,16 +91,25 @@ package struct SecretsClient {
 
     package var url: String { connection.endpoint.url }
 
-    /// - Parameter write: Writes the members of the request, each time the same.
+    /// - Parameters:
+    ///   - isRepeatable: False for a write without a token, which is not sent again once it may have taken effect.
+    ///   - write: Writes the members of the request, each time the same.
     /// - Returns: Also a refusal.
     /// - Throws: ``ClientFailure`` when there is no answer, or none but that the service is busy.
-    package mutating func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws(ClientFailure) -> SecretsAnswer {
+    package mutating func call(
+        _ operation: String, of service: String = "secretsmanager", isRepeatable: Bool = true, _ write: (inout JSONWriter) -> Void
+    ) async throws(ClientFailure) -> SecretsAnswer {
         let (credentials, region) = (self.credentials, self.region)
         return try await connection.ask { connection async throws(ClientFailure) -> SteadyConnection.Outcome<SecretsAnswer> in
-            let answer = try await connection.call(operation, as: try await credentials.current(), region: region, write)
-            if answer.isThrottled { return .rateLimited(retryAfter: nil) }
-            guard answer.status < 500 else { throw ClientFailure(busy: connection.endpoint, refusal: answer.refusal) }
-            return .answered(answer)
+            let signer = try await credentials.current()
+            do throws(ClientFailure) {
+                let answer = try await connection.call(operation, of: service, as: signer, region: region, write)
+                if answer.isThrottled { return .rateLimited(retryAfter: nil) }
+                guard answer.status < 500 else { throw ClientFailure(busy: connection.endpoint, refusal: answer.refusal) }
+                return .answered(answer)
+            } catch {
+                throw isRepeatable || !error.mayPass ? error : ClientFailure("\(error); run the command again to continue")
+            }
         }
     }
 }

@@ -12,9 +12,10 @@ package struct RenderCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "render", abstract: "Fill the secrets into a template of a configuration file.",
         discussion: """
-            A placeholder is {{secret:NAME}} or {{secret:NAME#member}}. A filter keeps any value one value: {{secret:prod/db#password|json}}, \
-            and likewise yaml, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}} works too. Nothing is written unless \
-            every placeholder can be filled. To keep the file up to date, use 'conclave agent --template'.
+            A placeholder is {{secret:NAME}}, {{secret:NAME#member}}, or {{ssm:NAME}} for a parameter. A filter keeps any value one value: \
+            {{secret:prod/db#password|json}}, and likewise yaml, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}}, \
+            {{resolve:ssm:...}} and {{resolve:ssm-secure:...}} work too. Nothing is written unless every placeholder can be filled. To keep \
+            the file up to date, use 'conclave agent --template'.
 
             Example:
               conclave render app.yaml.template --output /run/app/app.yaml

@@ -38,8 +38,8 @@ struct TemplateParser {
     /// Also true for a near miss, like `Secrets :`. Left as text, that would become a program's password.
     private static func beginsPlaceholder(_ inside: ArraySlice<UInt8>) -> Bool {
         let start = inside.drop(while: isBlank)
-        let word = start.prefix { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0 | 0x20) }
-        return ["secret", "secrets", "resolve"].contains(String(decoding: word, as: UTF8.self).lowercased())
+        let word = start.prefix { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0 | 0x20) || $0 == UInt8(ascii: "-") }
+        return ["secret", "secrets", "ssm", "ssm-secure", "resolve"].contains(String(decoding: word, as: UTF8.self).lowercased())
             && start[word.endIndex...].drop(while: isBlank).first == UInt8(ascii: ":")
     }
 
@@ -64,7 +64,16 @@ struct TemplateParser {
         func after(_ prefix: String) -> String? { text.hasPrefix(prefix) ? text.dropFirst(prefix.count).trimmed : nil }
         if let rest = after("secret:") { return try Reference.read(rest) }
         if let rest = after("resolve:secretsmanager:") { return try Reference.readCloudFormation(rest) }
-        throw Objection("begins with neither 'secret:' nor 'resolve:secretsmanager:'; to keep it as text, put a backslash after the {{")
+        if let rest = after(Reference.parameterMark) { return try Reference.readParameter(rest) }
+        for (prefix, isSecureString) in [("resolve:ssm:", false), ("resolve:ssm-secure:", true)] {
+            guard let rest = after(prefix) else { continue }
+            var reference = try Reference.readParameter(rest)
+            reference.isSecureString = isSecureString
+            return reference
+        }
+        throw Objection(
+            "begins with neither 'secret:' nor 'ssm:', nor with 'resolve:' and 'secretsmanager:', 'ssm:' or 'ssm-secure:'; "
+                + "to keep it as text, put a backslash after the {{")
     }
 
     /// Refuses surroundings that would silently give the program another value.

@@ -15,10 +15,10 @@ struct SecretWatchCommand: AsyncParsableCommand {
               conclave secret watch --prefix prod/
             """)
 
-    @Argument(help: "Name or ARN of a secret.", completion: .secretName)
+    @Argument(help: "Name or ARN of a secret; ssm:NAME for a parameter.", completion: .secretName)
     var names: [String] = []
 
-    @Option(help: "Watch all names that start with this; '' for all secrets. Can be repeated.", completion: .secretName)
+    @Option(help: "Watch all names that start with this; '' for all secrets; ssm:/PATH for parameters. Can be repeated.", completion: .secretName)
     var prefix: [String] = []
 
     @Option(help: ArgumentHelp("Run this with /bin/sh for each change, which it gets as JSON on standard input.", valueName: "command"))
@@ -47,13 +47,30 @@ struct SecretWatchCommand: AsyncParsableCommand {
         let events = ProcessEvents(hangup: .stop)
         let logger = Logger(label: "conclave.watch") { _ in JSONLogHandler(logLevel: .notice) }
         let loop = WatchLoop(
-            names: names, prefixes: prefix, client: try FailoverClient(try identity.source()),
+            references: try names.map(Self.reference), prefixes: prefix.filter { Reference.parameterPart(of: $0) == nil }, paths: try paths(),
+            client: try FailoverClient(try identity.source()),
             file: try cursorFile.map { try CursorFile(path: $0) }, handler: exec.map { .command($0) } ?? .show(format), logger: logger)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await loop.run() }
             group.addTask { for await event in events.events where event == .stop { break } }
             defer { group.cancelAll() }
             try await group.next()
+        }
+    }
+
+    private static func reference(_ name: String) throws -> Reference {
+        guard Reference.parameterPart(of: name) != nil else { return Reference(id: name) }
+        let reference = try Given(text: name, origin: "NAME").read(Reference.read)
+        guard reference.source.stage == nil, reference.source.versionID == nil else {
+            throw ValidationError("'\(name)' names a version, but only a whole parameter can be watched; leave out the part from the last ':' on")
+        }
+        return reference
+    }
+
+    private func paths() throws -> [String] {
+        try prefix.compactMap { text in
+            guard let part = Reference.parameterPart(of: text) else { return nil }
+            return try Given(text: text, origin: "--prefix").read { _ throws(Objection) in try Reference.readParameterPath(part) }
         }
     }
 }

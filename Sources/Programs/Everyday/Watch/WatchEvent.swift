@@ -28,8 +28,10 @@ struct WatchEvent: Encodable, Sendable {
 
 extension WatchEvent {
     init(_ change: SecretChange) {
+        // A secret may have the same name, and `conclave secret get` takes this form.
+        let name = change.kind == .parameter ? Reference.parameterMark + change.name : change.name
         self.init(
-            event: change.isDeleted ? .deleted : .changed, name: change.name, arn: change.arn, time: change.time, versionId: change.versionID,
+            event: change.isDeleted ? .deleted : .changed, name: name, arn: change.arn, time: change.time, versionId: change.versionID,
             labels: change.isDeleted ? nil : change.labels)
     }
 }

@@ -5,8 +5,10 @@ internal import Logging
 
 /// Hands each change to a handler at least once, in order.
 struct WatchLoop: Sendable {
-    let names: [String]
+    let references: [Reference]
     let prefixes: [String]
+    /// Of parameters.
+    let paths: [String]
     let client: FailoverClient
     let file: CursorFile?
     let handler: EventHandler
@@ -18,7 +20,7 @@ struct WatchLoop: Sendable {
     func run() async throws {
         let saved = try file?.read()
         var watch = WatchClient(
-            WatchTargets(names: names, prefixes: prefixes), after: saved, settings: client.settings, nodes: client.nodes, logger: logger)
+            WatchTargets(references, prefixes: prefixes, paths: paths), after: saved, settings: client.settings, nodes: client.nodes, logger: logger)
         var page: ChangePage
         do throws(ClientFailure) { page = try await watch.next() } catch { throw explained(error, hasCursor: saved != nil) }
         // Nothing was missed before a first start.
@@ -65,7 +67,13 @@ struct WatchLoop: Sendable {
     /// The cluster says nothing about a secret that does not exist, so a mistyped name would be watched in vain.
     private func warnOfMissingNames() async {
         var client = client
-        for name in names {
+        for source in references.map(\.source) {
+            let name = source.id
+            if source.kind == .parameter {
+                guard let answer = try? await client.call("GetParameter", of: ParameterEntry.service, { $0.member("Name", name) }) else { break }
+                if answer.code == "ParameterNotFound" { logger.warning("there is no such parameter yet", metadata: ["parameter": "\(name)"]) }
+                continue
+            }
             guard let answer = try? await client.call("DescribeSecret", { $0.member("SecretId", name) }) else { break }
             guard answer.code == "ResourceNotFoundException" else { continue }
             var facts: Logger.Metadata = ["secret": "\(name)"]

@@ -1,7 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 
-/// Which secrets a program gets.
+/// Which secrets and parameters a program gets.
 struct Selection: Sendable {
     /// Sorted by variable.
     private(set) var named: [Assignment] = []
@@ -9,6 +9,8 @@ struct Selection: Sendable {
     private(set) var objects: [Reference] = []
     /// Each secret below these is a variable.
     private(set) var folders: [String] = []
+    /// Each parameter below these is a variable.
+    private(set) var paths: [String] = []
 
     /// A later file overrides an earlier one, and `env` overrides the files.
     init(env: [String] = [], files: [(path: String, text: String)] = [], secrets: [String] = [], prefixes: [String] = []) throws(CommandFailure) {
@@ -18,8 +20,16 @@ struct Selection: Sendable {
             let reference = try Given(text: text, origin: "--secret").read(Self.object)
             if !objects.contains(reference) { objects.append(reference) }
         }
-        for text in prefixes where !folders.contains(text) { folders.append(try Given(text: text, origin: "--prefix").read(Self.folder)) }
-        guard !references.isEmpty || !folders.isEmpty else {
+        for text in prefixes {
+            let given = Given(text: text, origin: "--prefix")
+            if let part = Reference.parameterPart(of: text) {
+                let path = try given.read { _ throws(Objection) in try Reference.readParameterPath(part) }
+                if !paths.contains(path) { paths.append(path) }
+            } else if !folders.contains(text) {
+                folders.append(try given.read(Self.folder))
+            }
+        }
+        guard !references.isEmpty || !prefixes.isEmpty else {
             throw CommandFailure(description: "no secret is named; give --env, --secret, --prefix, or an --env-file with a reference in it")
         }
     }

@@ -26,8 +26,12 @@ struct VariableFetcher: Sendable {
     private mutating func variables(isFirst: Bool) async throws(ClientFailure) -> SecretVariables {
         var filed: [(name: String, reference: Reference)] = []
         for folder in selection.folders { filed += try await names(in: folder).map { (String($0.dropFirst(folder.count)), Reference(id: $0)) } }
-        // One by one, to stop at the first failure: if a file holds values in place of references, the others must not be sent.
         var readings = Readings()
+        for path in selection.paths {
+            // The name of a parameter of one level comes without the slash.
+            filed += try await parameters(below: path, into: &readings).map { (String($0.source.id.trimmingPrefix(path)), $0) }
+        }
+        // One by one, to stop at the first failure: if a file holds values in place of references, the others must not be sent.
         for reference in selection.references + filed.map(\.reference) {
             readings = try await client.read([reference], adding: readings)
             do throws(ClientFailure) { _ = try readings.reading(of: reference) } catch { throw isFirst ? await explain(error, reference) : error }
@@ -58,13 +62,24 @@ struct VariableFetcher: Sendable {
         return names
     }
 
+    private mutating func parameters(below path: String, into readings: inout Readings) async throws(ClientFailure) -> [Reference] {
+        let references: [Reference]
+        do throws(ClientFailure) { references = try await client.readParameters(below: path, into: &readings) } catch {
+            throw error.about("cannot read the parameters below '\(path)'")
+        }
+        guard !references.isEmpty else { throw ClientFailure("found no parameter below '\(path)'; check the path") }
+        return references
+    }
+
     /// The refusal of a reference that has never worked, and so may be mistyped or no reference at all.
     private mutating func explain(_ failure: ClientFailure, _ reference: Reference) async -> ClientFailure {
         // A mistyped name outside what a policy allows is denied, not missing.
         let isUnknown = ["ResourceNotFoundException", "AccessDeniedException"].contains(failure.code)
-        let suggestion = isUnknown ? await client.suggestion(for: reference.source.id) : nil
+        let suggestion = isUnknown && reference.source.kind == .secret ? await client.suggestion(for: reference.source.id) : nil
         var text = failure.description
         if let assignment = selection.named.first(where: { $0.reference == reference }), let line = assignment.line {
+            // Nobody takes a text that begins with `ssm:` for a value.
+            if reference.source.kind == .parameter { return failure.about(line) }
             // The cluster's own words may quote the text.
             text = "cannot read the secret for \(assignment.variable) in \(line): the cluster refuses: \(failure.code ?? "no reason given")"
             if isUnknown || failure.code == "ValidationException" { text += "; each value in the file must name a secret that you may read" }
@@ -73,6 +88,6 @@ struct VariableFetcher: Sendable {
     }
 
     private static func origin(_ reference: Reference, _ member: String? = nil) -> String {
-        member.map { "the member '\($0.asOneLine)' of '\(reference.source.id)'" } ?? "the secret '\(reference.source.id)'"
+        member.map { "the member '\($0.asOneLine)' of '\(reference.source.id)'" } ?? reference.source.subject
     }
 }

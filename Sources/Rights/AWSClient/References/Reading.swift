@@ -4,18 +4,22 @@ internal import JSON
 internal import NIOCore
 internal import TLS
 
-/// One version of a secret, as it was fetched.
+/// One version of a secret or a parameter, as it was fetched.
 package struct Reading: Sendable {
     package let arn: String
     package let name: String
     package let versionID: String
     package let value: SecretValue
+    /// Nil for a secret.
+    var parameterType: String?
+
+    private var subject: String { "the \(parameterType == nil ? "secret" : "parameter") '\(name.asOneLine)'" }
 
     /// A string without its quotes and escapes; any other member as its JSON.
     package func member(_ wanted: String) throws(ClientFailure) -> SecretBytes {
         // The names of the other members are part of the value, so the error lists none.
         guard let member = try object().first(where: { $0.name.hasSameBytes(as: wanted) }) else {
-            throw ClientFailure("the secret '\(name.asOneLine)' has no member '\(wanted.asOneLine)'")
+            throw ClientFailure("\(subject) has no member '\(wanted.asOneLine)'")
         }
         return Self.bytes(of: member.value)
     }
@@ -27,7 +31,7 @@ package struct Reading: Sendable {
         var limits = JSONLimits()
         // The size of a value is limit enough.
         (limits.values, limits.numberBytes) = (max(value.bytes.count, 1), max(value.bytes.count, 1))
-        let failure = "the secret '\(name.asOneLine)' has no members: its value is"
+        let failure = "\(subject) has no members: its value is"
         let json: JSONValue
         do throws(JSONError) { json = try JSONReader.readSecret(withoutByteOrderMark.bytes, limits: limits) } catch {
             throw ClientFailure("\(failure) not JSON (\(error))")

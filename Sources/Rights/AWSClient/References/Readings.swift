@@ -12,8 +12,12 @@ package struct Readings: Sendable {
 
     /// - Throws: ``ClientFailure`` that names the secret, with the cluster's code if the cluster has refused.
     package func reading(of reference: Reference) throws(ClientFailure) -> Reading {
-        guard let result = results[reference.source.explicit] else { throw ClientFailure("the secret '\(reference.source.id)' was not fetched") }
-        return try result.get()
+        guard let result = results[reference.source.explicit] else { throw ClientFailure("\(reference.source.subject) was not fetched") }
+        let reading = try result.get()
+        if let wanted = reference.isSecureString, let type = reading.parameterType, wanted != (type == "SecureString") {
+            throw ClientFailure("\(reference.source.subject) is a \(type.asOneLine); use 'resolve:\(wanted ? "ssm" : "ssm-secure"):' for it")
+        }
+        return reading
     }
 
     /// The whole value, or the member that the reference names.
@@ -31,28 +35,40 @@ package struct Readings: Sendable {
 
     func has(_ source: Reference.Source) -> Bool { results[source] != nil }
 
-    /// - Parameter answer: Of GetSecretValue.
+    /// - Parameter answer: Of GetSecretValue or GetParameter.
     mutating func add(_ answer: SecretsAnswer, for source: Reference.Source) {
-        let subject = "cannot read the secret '\(source.id)'"
+        let subject = "cannot read \(source.subject)"
         guard answer.status == 200 else {
             results[source] = .failure(ClientFailure(status: answer.status, code: answer.code, message: answer.message).about(subject))
             return
         }
-        guard let versionID = answer.members?["VersionId"]?.text, let value = answer.value else {
+        let reading = source.kind == .secret ? Reading(secret: answer, id: source.id) : answer.members?["Parameter"].flatMap(Reading.init(parameter:))
+        guard let reading else {
             results[source] = .failure(ClientFailure("\(subject): the answer holds no value"))
             return
         }
-        let (arn, name) = (answer.members?["ARN"]?.text ?? source.id, answer.members?["Name"]?.text ?? source.id)
-        let asked = Reference.Source(id: arn, stage: source.stage, versionID: source.versionID)
-        let reading = firstReadings[asked] ?? Reading(arn: arn, name: name, versionID: versionID, value: value)
-        firstReadings[asked] = reading
-        results[source] = .success(reading)
+        add(reading, for: source)
+    }
+
+    fileprivate mutating func add(_ reading: Reading, for source: Reference.Source) {
+        var asked = source
+        asked.id = reading.arn
+        let first = firstReadings[asked] ?? reading
+        firstReadings[asked] = first
+        results[source] = .success(first)
+    }
+}
+
+extension Reading {
+    fileprivate init?(secret answer: SecretsAnswer, id: String) {
+        guard let versionID = answer.members?["VersionId"]?.text, let value = answer.value else { return nil }
+        self.init(arn: answer.members?["ARN"]?.text ?? id, name: answer.members?["Name"]?.text ?? id, versionID: versionID, value: value)
     }
 }
 
 extension Reference.Source {
     /// With the default stage spelled out: a policy may allow only calls that name AWSCURRENT.
-    fileprivate var explicit: Self { stage == nil && versionID == nil ? Self(id: id, stage: VersionPlan.currentLabel) : self }
+    fileprivate var explicit: Self { kind == .secret && stage == nil && versionID == nil ? Self(id: id, stage: VersionPlan.currentLabel) : self }
 }
 
 extension FailoverClient {
@@ -62,14 +78,49 @@ extension FailoverClient {
     /// - Throws: ``ClientFailure`` if there are no credentials, or no node answers.
     package mutating func read(_ references: [Reference], adding known: Readings = Readings()) async throws(ClientFailure) -> Readings {
         var readings = known
-        for source in references.map(\.source.explicit) where !readings.has(source) {
-            let answer = try await call("GetSecretValue") { json in
+        for source in references.map(\.source.explicit) where !readings.has(source) { readings.add(try await get(source), for: source) }
+        return readings
+    }
+
+    /// Adds all parameters below a path to the readings, ten with each call.
+    ///
+    /// - Returns: References to them, in the cluster's order.
+    package mutating func readParameters(below path: String, into readings: inout Readings) async throws(ClientFailure) -> [Reference] {
+        var references: [Reference] = []
+        var token: String?
+        repeat {
+            let page = try await page(of: "GetParametersByPath", ParameterEntry.service) { json in
+                // A policy names the path without its last slash.
+                json.member("Path", path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path)
+                json.member("Recursive", true)
+                json.member("WithDecryption", true)
+                json.member("NextToken", ifAny: token)
+            }
+            for entry in page.list("Parameters") {
+                guard let reading = Reading(parameter: entry) else { throw ClientFailure("the answer has a parameter without a value") }
+                var reference = Reference(id: reading.name)
+                reference.source.kind = .parameter
+                readings.add(reading, for: reference.source)
+                references.append(reference)
+            }
+            token = page["NextToken"]?.text
+        } while token != nil
+        return references
+    }
+
+    private mutating func get(_ source: Reference.Source) async throws(ClientFailure) -> SecretsAnswer {
+        switch source.kind {
+        case .secret:
+            try await call("GetSecretValue") { json in
                 json.member("SecretId", source.id)
                 json.member("VersionStage", ifAny: source.stage)
                 json.member("VersionId", ifAny: source.versionID)
             }
-            readings.add(answer, for: source)
+        case .parameter:
+            try await call("GetParameter", of: ParameterEntry.service) { json in
+                json.member("Name", source.selectedName)
+                json.member("WithDecryption", true)
+            }
         }
-        return readings
     }
 }

@@ -1,7 +1,9 @@
 package import CommandLine
 
-/// Names a value without holding it: a secret, or one member of its JSON.
+/// Names a value without holding it: a secret or a parameter, or one member of its JSON.
 package struct Reference: Hashable, Sendable, CustomStringConvertible {
+    package enum Kind: String, Sendable { case secret, parameter }
+
     /// What one call fetches. References with the same source get the same version.
     package struct Source: Hashable, Sendable {
         /// Name or ARN.
@@ -9,6 +11,10 @@ package struct Reference: Hashable, Sendable, CustomStringConvertible {
         /// Without either, the current version.
         package var stage: String?
         package var versionID: String?
+        package var kind = Kind.secret
+
+        /// For messages, like "the secret 'prod/db'".
+        package var subject: String { "the \(kind) '\(id)'" }
     }
 
     /// `arn:partition:service:region:account:secret:name`.
@@ -17,6 +23,8 @@ package struct Reference: Hashable, Sendable, CustomStringConvertible {
     package var source: Source
     /// Nil for the whole value.
     package var member: String?
+    /// Whether the parameter must be a SecureString, or must not be one. Nil for any type.
+    package var isSecureString: Bool?
 
     package init(id: String, member: String? = nil, stage: String? = nil, versionID: String? = nil) {
         source = Source(id: id, stage: stage, versionID: versionID)
@@ -24,9 +32,11 @@ package struct Reference: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// `SECRET`, `SECRET#member`, or ECS's `SECRET:json-key:version-stage:version-id`, where SECRET is a name or an ARN.
+    /// After `ssm:`, or with the ARN of a parameter, the forms of ``readParameter(_:)``.
     ///
     /// A name holds neither sign, so the first one after it decides the form, and a member may hold the other.
     package static func read(_ text: String) throws(Objection) -> Reference {
+        if let parameter = parameterPart(of: text) { return try readParameter(parameter) }
         let (id, rest) = try splitID(text)
         if rest.unicodeScalars.first == "#" {
             let member = String(rest.unicodeScalars.dropFirst())
@@ -49,7 +59,9 @@ package struct Reference: Hashable, Sendable, CustomStringConvertible {
 
     /// In a form that ``read(_:)`` takes.
     package var description: String {
-        guard source.stage != nil || source.versionID != nil else { return source.id + (member.map { "#\($0)" } ?? "") }
+        let ending = member.map { "#\($0)" } ?? ""
+        if source.kind == .parameter { return Self.parameterMark + source.selectedName + ending }
+        guard source.stage != nil || source.versionID != nil else { return source.id + ending }
         return [source.id, member ?? "", source.stage ?? "", source.versionID ?? ""].joined(separator: ":")
     }
 

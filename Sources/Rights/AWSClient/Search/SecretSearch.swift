@@ -87,7 +87,7 @@ extension FailoverClient {
     }
 
     /// Retries for three seconds while the cluster throttles.
-    private mutating func page(
+    mutating func page(
         of operation: String, _ service: String, _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> JSONValue {
         var answer = try await call(operation, of: service, write)

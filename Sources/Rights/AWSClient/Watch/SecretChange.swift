@@ -1,30 +1,40 @@
 internal import JSON
 
-/// The secrets that a client watches.
+/// The secrets and parameters that a client watches.
 package struct WatchTargets: Sendable {
     /// Names or ARNs, as GetSecretValue takes them.
     let names: [String]
     let prefixes: [String]
+    let parameters: [String]
+    /// Of parameters.
+    let paths: [String]
 
-    package init(names: [String] = [], prefixes: [String] = []) { (self.names, self.prefixes) = (Set(names).sorted(), Set(prefixes).sorted()) }
+    package init(_ references: [Reference], prefixes: [String] = [], paths: [String] = []) {
+        func ids(of kind: Reference.Kind) -> [String] { Set(references.filter { $0.source.kind == kind }.map(\.source.id)).sorted() }
+        (names, parameters) = (ids(of: .secret), ids(of: .parameter))
+        (self.prefixes, self.paths) = (Set(prefixes).sorted(), Set(paths).sorted())
+    }
 }
 
-/// The state of a secret after its latest change.
+/// The state of a secret or a parameter after its latest change.
 package struct SecretChange: Sendable {
+    package let kind: Reference.Kind
     package let name: String
     package let arn: String
     /// RFC 3339.
     package let time: String?
     package let isDeleted: Bool
-    /// The version with the label AWSCURRENT.
+    /// The version with the label AWSCURRENT, or a parameter's newest.
     package let versionID: String?
     /// The id of the version that has each label.
     package let labels: [String: String]
 
-    /// - Parameter entry: Of `Changes` in the answer of WatchSecrets.
-    init?(_ entry: JSONValue) {
+    /// - Parameter entry: Of `Changes` or `ParameterChanges` in the answer of WatchSecrets.
+    init?(_ entry: JSONValue, of kind: Reference.Kind) {
+        func number(_ version: JSONValue?) -> String? { version?.integer(in: 1...Int.max).map { String($0) } }
         guard let name = entry["Name"]?.text, let arn = entry["ARN"]?.text else { return nil }
-        (self.name, self.arn, time, versionID) = (name, arn, entry.time("ChangedDate"), entry["VersionId"]?.text)
+        (self.kind, self.name, self.arn, time) = (kind, name, arn, entry.time("ChangedDate"))
+        versionID = kind == .secret ? entry["VersionId"]?.text : number(entry["Version"])
         isDeleted = if case .bool(true)? = entry["Deleted"] { true } else { false }
         var labels: [String: String] = [:]
         if case .object(let versions)? = entry["VersionIdsToStages"] {
@@ -33,6 +43,7 @@ package struct SecretChange: Sendable {
                 for label in stages.compactMap(\.text) { labels[label] = version.name }
             }
         }
+        if case .object(let members)? = entry["Labels"] { for label in members { labels[label.name] = number(label.value) } }
         self.labels = labels
     }
 }
@@ -48,8 +59,9 @@ package struct ChangePage: Sendable {
     /// Nil unless every change can be read: the cursor would skip the others.
     init?(_ members: JSONValue) {
         guard let cursor = members["Cursor"]?.text else { return nil }
-        let entries = members.list("Changes")
-        (self.cursor, changes) = (cursor, entries.compactMap(SecretChange.init))
+        let entries =
+            members.list("Changes").map { SecretChange($0, of: .secret) } + members.list("ParameterChanges").map { SecretChange($0, of: .parameter) }
+        (self.cursor, changes) = (cursor, entries.compactMap { $0 })
         mustReadAgain = if case .bool(true)? = members["ReadAgain"] { true } else { false }
         guard changes.count == entries.count else { return nil }
     }

@@ -73,6 +73,8 @@ package struct WatchClient: Sendable {
                 try await connection.call("WatchSecrets", of: "Conclave", as: credentials, region: region) { json in
                     if !targets.names.isEmpty { json.member("SecretIds", value: .array(targets.names.map(JSONValue.string))) }
                     if !targets.prefixes.isEmpty { json.member("Prefixes", value: .array(targets.prefixes.map(JSONValue.string))) }
+                    if !targets.parameters.isEmpty { json.member("ParameterNames", value: .array(targets.parameters.map(JSONValue.string))) }
+                    if !targets.paths.isEmpty { json.member("ParameterPaths", value: .array(targets.paths.map(JSONValue.string))) }
                     json.member("Cursor", ifAny: cursor)
                     json.member("WaitSeconds", waitSeconds)
                 }

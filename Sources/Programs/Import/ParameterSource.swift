@@ -1,0 +1,108 @@
+internal import AWSClient
+internal import CommandLine
+internal import JSON
+
+/// A version in the history of a parameter.
+struct ParameterVersion {
+    var number: Int
+    let type: String
+    let value: SecretValue
+    var labels: [String] = []
+    var description: String?
+    var pattern: String?
+    var dataType: String?
+    var hasPolicies = false
+
+    func hasContent(of other: ParameterVersion) -> Bool { type == other.type && value == other.value }
+}
+
+/// A parameter on its way into the cluster.
+struct ImportedParameter {
+    /// The oldest first; never empty.
+    let versions: [ParameterVersion]
+    let tags: [(key: String, value: String)]
+    let isAdvanced: Bool
+    /// Each is a JSON object.
+    let policies: [String]
+}
+
+/// The parameters of an account in AWS, or in another cluster.
+struct ParameterSource {
+    /// So few that a page fits into an answer, however long values and policies are.
+    fileprivate static let pageSize: Int64 = 10
+
+    private var client: SecretsClient
+    private var page: ArraySlice<JSONValue> = []
+    private var pageToken: String?
+    private var isLastPage = false
+
+    init(_ client: SecretsClient) { self.client = client }
+
+    /// - Returns: Nil at the end.
+    /// - Throws: ``ClientFailure`` when the rest cannot be read, either.
+    mutating func next() async throws(ClientFailure) -> (name: String, parameter: Result<ImportedParameter, Objection>)? {
+        while page.isEmpty {
+            if isLastPage { return nil }
+            try await turnPage()
+        }
+        let metadata = page.removeFirst()
+        guard let name = metadata["Name"]?.text else { throw ClientFailure("\(client.url) lists a parameter without a name") }
+        return (name, try await read(name, metadata))
+    }
+
+    private mutating func turnPage() async throws(ClientFailure) {
+        let token = pageToken
+        let answer = try await client.call("DescribeParameters", of: ParameterEntry.service) { json in
+            json.member("MaxResults", Self.pageSize)
+            json.member("NextToken", ifAny: token)
+        }
+        guard answer.status == 200, case .array(let parameters)? = answer.members?["Parameters"] else {
+            throw ClientFailure("\(client.url) does not list its parameters: \(answer.refusal)")
+        }
+        page = parameters[...]
+        pageToken = answer.members?["NextToken"]?.text
+        isLastPage = pageToken == nil
+    }
+
+    private mutating func read(_ name: String, _ metadata: JSONValue) async throws(ClientFailure) -> Result<ImportedParameter, Objection> {
+        let (versions, refusal) = try await client.history(ofParameter: name)
+        if let refusal { return .failure(Objection("cannot be read there: \(refusal.refusal)")) }
+        guard !versions.isEmpty else { return .failure(Objection("has no version there")) }
+        let tags = try await client.call("ListTagsForResource", of: ParameterEntry.service) { json in
+            json.member("ResourceType", "Parameter")
+            json.member("ResourceId", name)
+        }
+        guard tags.status == 200 else { return .failure(Objection("has tags that cannot be read there: \(tags.refusal)")) }
+        return .success(
+            ImportedParameter(
+                versions: versions, tags: AWSSource.tags(tags.members?["TagList"]), isAdvanced: metadata["Tier"]?.text == "Advanced",
+                policies: metadata.list("Policies").compactMap { $0["PolicyText"]?.text }))
+    }
+}
+
+extension SecretsClient {
+    /// - Returns: All versions, decrypted, the oldest first; or none, and the answer that has refused them.
+    mutating func history(ofParameter name: String) async throws(ClientFailure) -> (versions: [ParameterVersion], refusal: SecretsAnswer?) {
+        var versions: [ParameterVersion] = []
+        var token: String?
+        repeat {
+            let answer = try await call("GetParameterHistory", of: ParameterEntry.service) { json in
+                json.member("Name", name)
+                json.member("WithDecryption", true)
+                json.member("MaxResults", ParameterSource.pageSize)
+                json.member("NextToken", ifAny: token)
+            }
+            guard answer.status == 200 else { return ([], answer) }
+            for json in answer.members?.list("Parameters") ?? [] {
+                guard let entry = ParameterEntry(json) else { throw ClientFailure("\(url) gives a version of '\(name.asOneLine)' without a value") }
+                versions.append(
+                    ParameterVersion(
+                        number: entry.version, type: entry.type, value: entry.value, labels: json.list("Labels").compactMap(\.text),
+                        description: json["Description"]?.text, pattern: json["AllowedPattern"]?.text, dataType: json["DataType"]?.text,
+                        hasPolicies: !json.list("Policies").isEmpty))
+            }
+            token = answer.members?["NextToken"]?.text
+        } while token != nil
+        return (versions.sorted { $0.number < $1.number }, nil)
+    }
+}
