@@ -16,8 +16,26 @@ data-dir: /var/lib/conclave
 # lines [Service] and ReadWritePaths=-/mnt/conclave
 #snapshot-directory: /mnt/conclave
 
+# In place of the directory: a prefix in S3.
+#snapshot-url: s3://backups/conclave
+
 # All nodes refuse writes while less than this is free here; 0 never refuses.
 #reserve-free-bytes: 268435456
+
+# ---- S3, for snapshot-url and audit-archive-url
+
+# A compatible store, and its authorities if they are not the system's. Without them: AWS.
+#s3-endpoint-url: https://s3.example.org:9000
+#s3-ca-file: /etc/conclave/s3-ca.pem
+#s3-region: us-east-1
+
+# An access key in AWS's format, as the profile [default]. Only the service and root may read the file.
+#s3-credentials-file: /etc/conclave/s3-credentials
+
+# In place of a key: a role, a token of this platform, and where the role is assumed if not at the store.
+#s3-role-arn: arn:aws:iam::123456789012:role/conclave-backups
+#s3-web-identity-token-file: /run/conclave/s3/token
+#s3-sts-endpoint-url: https://sts.example.org
 
 # ---- Addresses: HOST:PORT, with an IPv6 address in brackets and the whole in quotes
 
@@ -92,6 +110,9 @@ data-dir: /var/lib/conclave
 #audit-sink: https://logs.example.org/conclave
 #audit-sink-authorization-file: /etc/conclave/sink-authorization
 #audit-ca-file: /etc/conclave/logs-ca.pem
+
+# Where the trail is archived.
+#audit-archive-url: s3://backups/conclave-audit
 
 # The client certificate for a syslog server or sink that asks for one, and its key.
 #audit-certificate-file: /etc/conclave/logs-client.pem

@@ -22,9 +22,11 @@ package struct AuditSettings: Sendable {
         if let certificate, let key { tls.identity = (certificate, key) }
         if let address = try source.read("audit-syslog", Reader.address) { sinks.append(SyslogSink(address: address, tls: tls)) }
         if let url = try source.read("audit-sink", Self.url) { sinks.append(HTTPSink(url: url, tls: tls, authorizationFile: authorization)) }
+        let archive = try source.read("audit-archive-url", S3Address.read)
         let isOn = try source.read("audit", Reader.flag)
         guard isOn != false else { return nil }
         isFixed = isOn == true
+        if let archive { sinks.append(ArchiveSink(folder: S3Folder(archive, try S3Settings(source)))) }
         if let authorities { _ = try TextFile.readPEM(authorities) }
         if let authorization { _ = try HTTPSink.authorization(in: authorization) }
         guard (certificate == nil) == (key == nil) else {

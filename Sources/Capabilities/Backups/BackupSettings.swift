@@ -1,14 +1,31 @@
+internal import AWSClient
+package import CommandLine
+internal import Operator
+
 /// The settings of a node that scheduled snapshots depend on.
 package struct BackupSettings: Sendable {
-    /// The directory that all nodes share. Without one this node saves no snapshot.
-    let snapshotDirectory: String?
+    /// From `snapshot-directory` or `snapshot-url`. Without one this node saves no snapshot.
+    let store: (any SnapshotStore)?
     let dataDirectory: String
     let sealKeyFile: String
     /// What a draft or a drill must leave free beside the data.
     let reserveFreeByteCount: Int
 
-    package init(snapshotDirectory: String?, dataDirectory: String, sealKeyFile: String, reserveFreeByteCount: Int) {
-        (self.snapshotDirectory, self.dataDirectory) = (snapshotDirectory, dataDirectory)
-        (self.sealKeyFile, self.reserveFreeByteCount) = (sealKeyFile, reserveFreeByteCount)
+    package init(_ source: SettingsSource, dataDirectory: String, sealKeyFile: String, reserveFreeByteCount: Int) throws(CommandFailure) {
+        (self.dataDirectory, self.sealKeyFile, self.reserveFreeByteCount) = (dataDirectory, sealKeyFile, reserveFreeByteCount)
+        switch (try source.read("snapshot-directory", Self.directory), try source.read("snapshot-url", S3Address.read)) {
+        case (nil, nil): store = nil
+        case (let path?, nil): store = DirectoryStore(address: path)
+        case (nil, let address?):
+            store = S3Store(
+                folder: S3Folder(address, try S3Settings(source)), scratchDirectory: DataDirectory(path: dataDirectory).snapshotDirectory,
+                spareByteCount: reserveFreeByteCount)
+        case (_?, _?): throw CommandFailure(description: "snapshot-directory and snapshot-url exclude each other; give one of them")
+        }
+    }
+
+    private static func directory(_ text: String) throws(Objection) -> String {
+        guard !S3Address.isMeant(by: text) else { throw Objection("is no directory; give it as snapshot-url") }
+        return try Reader.path(text)
     }
 }

@@ -6,7 +6,7 @@ package import Operator
 package import State
 internal import Telemetry
 
-/// Snapshots in files: saved by hand or by a schedule, proved, and restored. The executable prepares the ``BackupSettings``.
+/// Snapshots in files or in S3: saved by hand or by a schedule, proved, and restored. The executable prepares the ``BackupSettings``.
 package struct BackupsCapability<Main: Program>: Capability {
     package static var state: StateDescription { BackupsState.description }
     package static var services: [Service] { [.looks(ListSnapshots.self)] }
@@ -53,7 +53,9 @@ package struct BackupsCapability<Main: Program>: Capability {
     }
 
     package func findings() async throws -> [Finding] {
-        try node.store.backups().findings(at: WallClock.now, hasDirectory: snapshots.settings.snapshotDirectory != nil) + directory.findings
+        let backups = try node.store.backups()
+        return backups.findings(at: WallClock.now, hasDirectory: snapshots.settings.store != nil) + directory.findings
+            + snapshots.pruningFindings(backups)
     }
 
     package func close() async { for task in tasks { task.cancel() } }

@@ -27,8 +27,8 @@ package struct ClientFailure: Error, CustomStringConvertible {
     }
 
     /// An answer that is an error: the code and the words of the service.
-    package init(status: Int, code: String?, message: String?) {
-        description = "the cluster refuses: \(code ?? "status \(status)")" + (message.map { ": \($0)" } ?? "")
+    package init(status: Int, code: String?, message: String?, from server: String = "the cluster") {
+        description = "\(server) refuses: \(code ?? "status \(status)")" + (message.map { ": \($0)" } ?? "")
         self.code = code
         mayPass = status >= 500 || status == 429
         refusesAgent = !mayPass && code.map(Self.lastingRefusals.contains) ?? false

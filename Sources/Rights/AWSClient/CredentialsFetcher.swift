@@ -6,6 +6,9 @@ package struct CredentialsFetcher: Sendable {
     private static let version = "2011-06-15"
 
     let settings: ClientSettings
+    /// What errors call the server, and what they advise if its certificate is not trusted.
+    var server = "the cluster"
+    var advice = ClientTLS.clusterAdvice
     private let answerTimeout: TimeAmount
 
     package init(settings: ClientSettings, answerTimeout: TimeAmount = .seconds(20)) {
@@ -30,7 +33,8 @@ package struct CredentialsFetcher: Sendable {
         } else {
             form.append(("Action", "AssumeRole"))
         }
-        let connection = try await HTTPSConnection.open(settings.endpoint, authoritiesFile: settings.authoritiesFile, answerTimeout: answerTimeout)
+        let tls = ClientTLS(authorities: settings.authoritiesFile, advice: advice)
+        let connection = try await HTTPSConnection.open(settings.endpoint, tls: tls, answerTimeout: answerTimeout)
         let result: Result<AccessCredentials, ClientFailure>
         do throws(ClientFailure) {
             result = .success(try await ask(connection, form + [("Version", Self.version)], as: user))
@@ -54,7 +58,7 @@ package struct CredentialsFetcher: Sendable {
         let answer = try await connection.query(form, of: "sts", as: user, region: settings.region)
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 else {
-            throw ClientFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"))
+            throw ClientFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"), from: server)
         }
         guard let id = document.text("AccessKeyId"), let secret = document.secret("SecretAccessKey"), let token = document.text("SessionToken"),
             let expiry = document.time("Expiration"), id.isVisibleASCII, token.isVisibleASCII

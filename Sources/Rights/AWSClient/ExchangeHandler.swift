@@ -70,7 +70,9 @@ final class ExchangeHandler: ChannelDuplexHandler {
         state = .idle
         let (status, headers) = (Int(response.head.status.code), response.head.headers)
         answer.succeed(
-            ClusterAnswer(status: status, body: body, location: headers.first(name: "location"), retryAfter: headers.first(name: "retry-after")))
+            ClusterAnswer(
+                status: status, body: body, location: headers.first(name: "location"), retryAfter: headers.first(name: "retry-after"),
+                entityTag: headers.first(name: "etag"), contentRange: headers.first(name: "content-range")))
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { end(context, error) }

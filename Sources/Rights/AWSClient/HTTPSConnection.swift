@@ -138,4 +138,6 @@ package struct ClusterAnswer: Sendable {
     package let body: SecretBytes
     package var location: String?
     package var retryAfter: String?
+    var entityTag: String?
+    var contentRange: String?
 }

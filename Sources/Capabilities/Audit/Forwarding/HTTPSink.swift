@@ -5,6 +5,8 @@ internal import NIOCore
 /// Posts JSON lines: each record, and behind it the events that EventBridge would get for it.
 struct HTTPSink: AuditSink {
     let name = "sink"
+    let setting = "audit-sink"
+    let batching = Batching.prompt
     let url: HTTPSURL
     let tls: ClientTLS
     let authorizationFile: String?

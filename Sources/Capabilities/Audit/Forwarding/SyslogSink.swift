@@ -24,6 +24,8 @@ final class SyslogSink: AuditSink {
     private static let priority = 13 * 8 + 6
 
     let name = "syslog"
+    let setting = "audit-syslog"
+    let batching = Batching.prompt
     private let address: NodeAddress
     private let tls: ClientTLS
     private let nextPause = Mutex(NIODeadline.distantPast)

@@ -50,7 +50,7 @@ struct AuditFindings {
 
     private func notForwarded(_ forwarder: Forwarder) -> Finding? {
         guard let obstacle = forwarder.obstacle else { return nil }
-        let setting = "audit-\(forwarder.sink.name)"
+        let setting = forwarder.sink.setting
         return Finding(
             "audit-not-forwarded", .warning, subject: "\(forwarder.sink.name) of \(name)",
             text: "The node cannot forward its audit trail: \(obstacle). It keeps the records, which fill its disk in the end.",

@@ -54,12 +54,15 @@ package final class NodeAudit: Sendable {
     /// Call it before the node serves. If no majority says soon that the trail is off, the node records its calls until one does.
     package func learnSwitch() async { await follower.hurry { trail.recording.isOn || !trail.recording.coversCalls } }
 
-    /// After the last call, and before the node is closed. The last head is anchored if the cluster does that within half a second.
+    /// After the last call, and before the node is closed. The last head is anchored if the cluster does that within half a second,
+    /// and the last records are archived if the store takes them within five.
     func close() async {
         for counted in recorder.takeCounted() { trail.note(counted) }
         if trail.recording.isOn { _ = try? await trail.note(AuditFields(.act, "StopLogging").with(.ok)).get() }
         bell.continuation.yield()
-        for _ in 0..<50 where anchoredCount.load(ordering: .relaxed) < trail.head.count {
+        for forwarder in forwarders { forwarder.hurry() }
+        func isUnanchored() -> Bool { anchoredCount.load(ordering: .relaxed) < trail.head.count }
+        for turn in 0..<500 where (turn < 50 && isUnanchored()) || forwarders.contains(where: \.isGathering) {
             // A sleeping task would never wake under libfaketime, by which tests move a node's clock.
             try? await MultiThreadedEventLoopGroup.singleton.any().scheduleTask(in: .milliseconds(10)) {}.futureResult.get()
         }
@@ -153,7 +156,7 @@ package final class NodeAudit: Sendable {
         page.add("conclave_audit_compressed_bytes", .gauge, "Size of the trail's compressed files, which audit-keep-bytes limits.", packed)
         page.add("conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.", count - min(count, countInState))
         page.add(
-            "conclave_audit_unforwarded_records", .gauge, "Records that the syslog server or the sink has not confirmed.",
+            "conclave_audit_unforwarded_records", .gauge, "Records that the syslog server, the sink or the archive has not confirmed.",
             forwarders.map { (labels: [("to", $0.sink.name)], value: count + 1 - min(count + 1, $0.next)) })
     }
 }

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
@@ -25,12 +26,13 @@ extension SnapshotCommands {
 
         @Argument(help: "The secret's name; or its ARN, where several accounts have one of that name.")
         var name: String
-        @Option(name: .customLong("from"), help: "The snapshot's file.")
+        @Option(name: .customLong("from"), help: ArgumentHelp(SnapshotSource.help))
         var file: String
         @Option(name: .customLong("as"), help: "Restore the secret under this name.")
         var newName: String?
         @OptionGroup var seal: SealOptions
         @OptionGroup var node: RunningNode
+        @OptionGroup(title: S3Options.title) var s3: S3Options
 
         func run() async throws {
             let directory = try DataDirectory(flag: node.dataDir)
@@ -40,11 +42,14 @@ extension SnapshotCommands {
                 guard let name = SecretName(text) else { throw CommandFailure(description: "'\(text)' (--as) cannot be the name of a secret") }
                 return name
             }
-            let backup = try await open(for: keyring, keyFile: keyFile)
+            let snapshot = try await SnapshotSource(text: file, s3: s3).fetch(
+                of: keyring.clusterID, into: directory.path, sparing: NodeData.reserveFreeByteCountDefault)
+            defer { withExtendedLifetime(snapshot) {} }
+            let backup = try await open(snapshot.path, for: keyring, keyFile: keyFile)
             let progress = ProgressLine("Reading the snapshot")
             defer { progress.end() }
             let store = try StateStore.scratch(backup, in: directory.path, sparing: NodeData.reserveFreeByteCountDefault, schema: Main.schema).store
-            let saved = try find(in: store)
+            let saved = try find(in: store, from: snapshot.address)
             let status = try node.status().status
             // During a rotation the keyring has two sets of keys, and only the node knows which is in use.
             if keyring.terms.count > 1, let keys = status.keys { keyring.use(term: keys.term) }
@@ -67,8 +72,7 @@ extension SnapshotCommands {
         }
 
         /// With the seal that is given, with one of this node, or else with the cluster's keys of today.
-        private func open(for keyring: Keyring, keyFile: String) async throws -> Backup {
-            let path = try SnapshotArguments.path(file)
+        private func open(_ path: String, for keyring: Keyring, keyFile: String) async throws -> Backup {
             let sealed = try Backup.keyrings(path: path)
             if let found = sealed.map(\.clusterID).first(where: { $0 != keyring.clusterID }) {
                 throw CommandFailure(
@@ -81,7 +85,7 @@ extension SnapshotCommands {
             return try Backup(path: path, seal: key, else: keyring)
         }
 
-        private func find(in store: StateStore) throws -> WholeSecret {
+        private func find(in store: StateStore, from file: String) throws -> WholeSecret {
             let found: [WholeSecret]
             switch SecretIdentifier(name, in: store.scope) {
             case .name(let name): found = try store.wholeSecrets(named: name)

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
@@ -20,17 +21,22 @@ enum SnapshotCommands {
     }
 }
 
-/// A snapshot file on the command line, and the key that opens it.
+/// The snapshot that a command reads.
 struct SnapshotArguments: ParsableArguments {
-    @Argument(help: "The snapshot's file.")
+    @Argument(help: ArgumentHelp(SnapshotSource.help))
     var file: String
 
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
 
+    @OptionGroup(title: S3Options.title) var s3: S3Options
+
+    var source: SnapshotSource { SnapshotSource(text: file, s3: s3) }
+}
+
+extension LocalSnapshot {
     /// Opens the file and reads all of it.
     func verified(by seal: SealOptions, sealKeyFile: String, schema: Schema) async throws -> (backup: Backup, key: SealKey, report: SnapshotReport) {
-        let path = try Self.path(file)
         let sealed = try Backup.keyrings(path: path)
         let key = try await seal.key(for: sealed, keyFile: sealKeyFile)
         let progress = ProgressLine("Checking the snapshot")
@@ -42,24 +48,11 @@ struct SnapshotArguments: ParsableArguments {
             let given = seal.namesOther ? "that seal" : "the key in '\(sealKeyFile)'"
             let names = Set(sealed.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
             let wanted = names == SealLabel.first.name ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
-            throw CommandFailure(description: "\(given) does not open '\(file)'; give \(wanted)")
+            throw CommandFailure(description: "\(given) does not open '\(address)'; give \(wanted)")
         } catch KeyringError.notAuthentic {
-            throw CommandFailure(description: "the keys in '\(file)' were altered; use another copy")
+            throw CommandFailure(description: "the keys in '\(address)' were altered; use another copy")
         }
-        return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: file))
-    }
-
-    /// Where the file is that may be named through a link.
-    static func path(_ file: String) throws(CommandFailure) -> String {
-        var status = stat()
-        guard file != "-", stat(file, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
-            throw CommandFailure(
-                description: "'\(file)' is no file, and a snapshot is read more than once; save it to a file first, or name one in a directory")
-        }
-        guard let path = SnapshotTarget.resolve(file) else {
-            throw CommandFailure(description: "cannot open '\(file)': \(String(cString: strerror(errno)))")
-        }
-        return path
+        return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: address))
     }
 }
 
@@ -114,7 +107,10 @@ extension SnapshotCommands {
                     """)
         }
 
-        @OptionGroup var arguments: SnapshotArguments
+        @Argument(help: "The snapshot's file.")
+        var file: String
+        @Option(help: "Output: text or json.")
+        var format = OutputFormat.text
         @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR)")
         var dataDir: String?
         @Option(help: "File with the node's seal key. (default: DATA-DIR/seal.key)")
@@ -125,7 +121,7 @@ extension SnapshotCommands {
         var isLocal = false
 
         func run() async throws {
-            let target = try SnapshotTarget(arguments.file)
+            let target = try SnapshotTarget(file)
             let directory = try DataDirectory(flag: dataDir)
             let client = AdminClient(directory: directory)
             let keyring = try client.keyring(keyFile: try directory.sealKeyFile(flag: sealKeyFile))
@@ -145,17 +141,17 @@ extension SnapshotCommands {
                         progress.update("Saving the snapshot: \(byteCount >> 20) MiB")
                     }
                     progress.update("Checking the snapshot")
-                    let report = SnapshotReport(try writer.finish(seal: nil, schema: Main.schema), file: arguments.file)
+                    let report = SnapshotReport(try writer.finish(seal: nil, schema: Main.schema), file: file)
                     progress.end()
-                    FileHandles.print(report.text(arguments.format, "Saved and checked:"))
+                    FileHandles.print(report.text(format, "Saved and checked:"))
                 case .stream(let output):
                     let image = try client.open(ClusterRequest.snapshot(isLocal: isLocal))
                     let report = SnapshotReport(
                         try Backup.send(image: image.descriptor, to: output, keyring: keyring, seals: seals, schema: Main.schema),
-                        file: arguments.file)
+                        file: file)
                     progress.end()
                     // Standard output may be where the snapshot went.
-                    _ = FileHandles.write(report.text(arguments.format, "Sent and checked:"), to: STDERR_FILENO)
+                    _ = FileHandles.write(report.text(format, "Sent and checked:"), to: STDERR_FILENO)
                 }
             } catch SnapshotError.unknownKey {
                 throw newKeys
@@ -183,7 +179,9 @@ extension SnapshotCommands {
             guard path != nil || seal.namesOther else {
                 throw CommandFailure(description: "no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")
             }
-            let report = try await arguments.verified(by: seal, sealKeyFile: path ?? "seal.key", schema: Main.schema).report
+            let snapshot = try await arguments.source.fetch(into: Variables.text("TMPDIR") ?? "/tmp")
+            defer { withExtendedLifetime(snapshot) {} }
+            let report = try await snapshot.verified(by: seal, sealKeyFile: path ?? "seal.key", schema: Main.schema).report
             FileHandles.print(report.text(arguments.format, "Whole:"))
         }
     }

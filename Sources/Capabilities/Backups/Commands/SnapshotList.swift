@@ -1,24 +1,25 @@
 internal import API
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
-internal import FoundationEssentials
-internal import Glibc
 internal import Keyring
 internal import Operator
 internal import State
-internal import Synchronization
 
-/// The cluster's scheduled snapshots that the node finds in its snapshot-directory, newest first.
+/// The cluster's scheduled snapshots that the node finds in its snapshot-directory or under its snapshot-url, newest first.
 struct ListSnapshots: Look {
     struct Snapshot: Codable, Sendable {
         let file: String
         let savedAt: String
         let bytes: Int
+
+        /// Orders the snapshots of all schedules.
+        fileprivate var place: String { savedAt + file }
     }
 
     struct Answer: Codable, Sendable, PagedAnswer {
-        /// Nil on a node without one.
+        /// The directory or the `s3://` address; nil on a node without either.
         let directory: String?
         var snapshots: [Snapshot] = []
         var nextToken: String?
@@ -38,62 +39,69 @@ struct ListSnapshots: Look {
                 "Snapshots hold all accounts, so only callers of the cluster's account list them. "
                     + "An operator names that account on a node: conclave cluster account set ACCOUNT")
         }
-        guard let directory = node.prepared(BackupSettings.self).snapshotDirectory else { return Answer(directory: nil) }
-        let cluster = node.store.keyring.clusterID
-        let answer = Mutex(Answer(directory: directory))
-        try await SharedDirectory.check {
-            let page = try page(in: directory, of: cluster)
-            answer.withLock { $0 = page }
-        }
-        return answer.withLock { $0 }
+        guard let store = node.prepared(BackupSettings.self).store else { return Answer(directory: nil) }
+        let rest = try await Self.all(in: store, of: node.store.keyring.clusterID).filter { entry in nextToken.map { entry.place < $0 } ?? true }
+        let page = Array(rest.prefix(Self.snapshotsPerPage))
+        return Answer(directory: store.address, snapshots: page, nextToken: rest.count > page.count ? page.last?.place : nil)
     }
 
     func ask(_ node: AdminClient) throws -> Answer { try node.look(self) }
 
-    private func page(in directory: String, of cluster: String) throws(CommandFailure) -> Answer {
-        guard let names = try? FileManager.default.contentsOfDirectory(atPath: directory) else {
-            throw CommandFailure(
-                description: "the node cannot read its snapshot-directory '\(directory)'; create the directory, or mount its file system")
-        }
-        let all = names.compactMap { name in SnapshotName.time(in: name, cluster: cluster).map { (place: $0 + name, time: $0, name: name) } }
-        let rest = all.filter { entry in nextToken.map { entry.place < $0 } ?? true }.sorted { $0.place > $1.place }
-        let snapshots: [Snapshot] = rest.prefix(Self.snapshotsPerPage).compactMap { entry in
-            var facts = stat()
-            // The leader may have deleted it just now.
-            guard stat("\(directory)/\(entry.name)", &facts) == 0 else { return nil }
-            return Snapshot(file: entry.name, savedAt: entry.time, bytes: facts.st_size)
-        }
-        let token = rest.count > Self.snapshotsPerPage ? rest[Self.snapshotsPerPage - 1].place : nil
-        return Answer(directory: directory, snapshots: snapshots, nextToken: token)
+    /// Newest first.
+    ///
+    /// - Parameter cluster: Nil for those of all clusters.
+    static func all(in store: any SnapshotStore, of cluster: String?) async throws -> [Snapshot] {
+        try await store.list(SnapshotName.beginning(cluster: cluster))
+            .compactMap { name, byteCount in SnapshotName.time(in: name).map { Snapshot(file: name, savedAt: $0, bytes: byteCount) } }
+            .sorted { $0.place > $1.place }
     }
 }
 
 extension SnapshotCommands {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the scheduled snapshots of this cluster, newest first.",
+            abstract: "List the scheduled snapshots, newest first.",
             discussion: """
-                The node lists what is in its snapshot-directory, also from earlier schedules.
+                The node lists this cluster's snapshots in its snapshot-directory or under its snapshot-url, also from earlier schedules. With an \
+                address, the command itself lists the snapshots of all clusters there, and needs no node.
 
                 Example:
                   conclave operator snapshot list --data-dir /var/lib/conclave
+                  conclave operator snapshot list s3://backups/conclave --s3-credentials-file credentials
                 """)
+        @Argument(help: "s3://BUCKET/PREFIX. (default: ask the node)")
+        var address: String?
         @OptionGroup var options: LookOptions
+        @OptionGroup(title: S3Options.title) var s3: S3Options
 
         func run() async throws {
+            let all = if let address { try await list(address) } else { try await askNode() }
+            FileHandles.print(options.format == .json ? JSONText.line(all) : text(all))
+        }
+
+        private func list(_ address: String) async throws -> ListSnapshots.Answer {
+            let folder = S3Folder(try Given(text: address, origin: "the address").read(S3Address.read), try s3.read())
+            let store = S3Store(folder: folder, scratchDirectory: ".", spareByteCount: 0)
+            return ListSnapshots.Answer(directory: store.address, snapshots: try await ListSnapshots.all(in: store, of: nil))
+        }
+
+        private func askNode() async throws -> ListSnapshots.Answer {
             let lookout = try options.connect()
             var all = try await lookout.ask(ListSnapshots())
             while let token = all.nextToken {
                 let page = try await lookout.ask(ListSnapshots(nextToken: token))
                 (all.snapshots, all.nextToken) = (all.snapshots + page.snapshots, page.nextToken)
             }
-            FileHandles.print(options.format == .json ? JSONText.line(all) : Self.text(all))
+            return all
         }
 
-        private static func text(_ all: ListSnapshots.Answer) -> String {
-            guard let directory = all.directory else { return "The node has no snapshot-directory, so it saves no scheduled snapshots.\n" }
-            guard !all.snapshots.isEmpty else { return "'\(directory)' has no scheduled snapshot of this cluster.\n" }
-            return TextTable.text(["SAVED", "BYTES", "FILE"], all.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)"] })
+        private func text(_ all: ListSnapshots.Answer) -> String {
+            guard let directory = all.directory else {
+                return "The node has no snapshot-directory and no snapshot-url, so it saves no scheduled snapshots.\n"
+            }
+            guard !all.snapshots.isEmpty else { return "'\(directory)' has no scheduled snapshot\(address == nil ? " of this cluster" : "").\n" }
+            let rows = all.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)".asOneLine] }
+            return TextTable.text(["SAVED", "BYTES", "FILE"], rows)
         }
     }
 }

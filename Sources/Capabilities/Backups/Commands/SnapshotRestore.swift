@@ -37,6 +37,7 @@ extension SnapshotCommands {
 
                     Example:
                       conclave operator snapshot restore conclave.snapshot --seal-key-file seal.key --data-dir /var/lib/conclave
+                      conclave operator snapshot restore s3://backups/conclave/ --s3-credentials-file credentials --data-dir /var/lib/conclave
                     """)
         }
 
@@ -54,7 +55,9 @@ extension SnapshotCommands {
             if let other = directory.names(besides: sealPath).min() {
                 throw CommandFailure(description: "'\(directory.path)' is not empty (it has '\(other)'); restore into a new directory")
             }
-            let (backup, key, report) = try await arguments.verified(by: seal, sealKeyFile: sealPath, schema: Main.schema)
+            let snapshot = try await arguments.source.fetch(into: Self.place(beside: directory.path))
+            defer { withExtendedLifetime(snapshot) {} }
+            let (backup, key, report) = try await snapshot.verified(by: seal, sealKeyFile: sealPath, schema: Main.schema)
             let making = try NodeMaking(in: directory, sealKeyFile: sealPath)
             let (id, regions): (NodeID, [String])
             do {
@@ -75,6 +78,12 @@ extension SnapshotCommands {
                             clusterId: report.clusterId, region: report.region, node: id.raw, secrets: report.secrets,
                             caFile: directory.authorityCertificateFile))
                     : "Restored \(report.sentence)\nThis is node \(id), and the only one. Start it with: \(start)\n" + notes)
+        }
+
+        /// Where a download has room: in the data directory, or where that will be made.
+        private static func place(beside directory: String) -> String {
+            guard access(directory, F_OK) != 0 else { return directory }
+            return (directory.hasPrefix("/") ? "/" : "./") + directory.split(separator: "/").dropLast().joined(separator: "/")
         }
 
         /// The cluster that was saved may still run, and be the one that other regions hear.

@@ -11,7 +11,7 @@ extension SnapshotCommands {
         static let configuration = CommandConfiguration(
             abstract: "Schedule snapshots, or show the schedule and its results.",
             discussion: """
-                The leader saves snapshots to its snapshot-directory, a setting of 'conclave serve': name the same shared directory on every \
+                The leader saves snapshots to its snapshot-directory or snapshot-url, settings of 'conclave serve': name the same place on every \
                 node. Each snapshot is read back, and once a day the newest is restored as a test. Without an option the command shows the results.
 
                 Example:

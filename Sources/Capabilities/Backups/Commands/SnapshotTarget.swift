@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import CommandLine
 internal import Glibc
 internal import Keyring
@@ -12,6 +13,9 @@ enum SnapshotTarget: Equatable {
     /// - Parameter name: As the operator gave it; `-` is standard output.
     /// - Throws: ``CommandFailure`` for what can hold no snapshot.
     init(_ name: String) throws(CommandFailure) {
+        guard !S3Address.isMeant(by: name) else {
+            throw CommandFailure(description: "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that")
+        }
         var (status, output) = (stat(), stat())
         let isThere = stat(name, &status) == 0
         // `/dev/stdout` may be a file that the shell opened: it holds the snapshot then, and no other takes its place.

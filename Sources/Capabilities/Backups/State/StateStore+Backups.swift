@@ -35,7 +35,8 @@ extension StateStore {
     /// - Throws: ``ScratchTooSmall``; what ``writeSnapshot(to:isCancelled:attachment:)`` and ``BackupWriter`` throw.
     package func saveBackup(to path: String, through directory: String, seal: SealKey?, sparing spareByteCount: Int) throws -> SnapshotSummary {
         let statistics = try environment.statistics()
-        try ScratchTooSmall.check(directory, for: statistics.usedBytes - statistics.freeBytes, sparing: spareByteCount)
+        let copyCount = path.hasPrefix("\(directory)/") ? 2 : 1
+        try ScratchTooSmall.check(directory, for: copyCount * (statistics.usedBytes - statistics.freeBytes), sparing: spareByteCount)
         let draft = "\(directory)/scheduled"
         defer { unlink(draft) }
         // Before the image: a rotation may drop keys that it still needs.

@@ -10,7 +10,7 @@ extension BackupRecord {
 
     /// What is wrong with the scheduled snapshots.
     ///
-    /// - Parameter hasDirectory: Whether this node has the setting `snapshot-directory`.
+    /// - Parameter hasDirectory: Whether this node has the setting `snapshot-directory` or `snapshot-url`.
     func findings(at now: Timestamp, hasDirectory: Bool) -> [Finding] {
         let isDirectoryLacking = !hasDirectory || saves.failure?.reason.contains(SharedSnapshots.noDirectory) == true
         let first = isDirectoryLacking ? SharedSnapshots.directoryAdvice : ""
@@ -18,7 +18,8 @@ extension BackupRecord {
             return [
                 Finding(
                     "backup-unscheduled", .advice,
-                    text: "The cluster saves no snapshots by itself. It needs the same snapshot-directory on every node, and a schedule.",
+                    text:
+                        "The cluster saves no snapshots by itself. It needs a schedule, and the same snapshot-directory or snapshot-url on every node.",
                     advice: first + "conclave operator snapshot schedule --every 6h --data-dir DIRECTORY")
             ]
         }
@@ -37,7 +38,7 @@ extension BackupRecord {
                 Finding(
                     "backup-overdue", severity,
                     text:
-                        "A snapshot is overdue.\(lack) The leader saves it, and needs a majority, a correct clock and a snapshot-directory that answers.",
+                        "A snapshot is overdue.\(lack) The leader saves it, and needs a majority, a correct clock and a store that answers.",
                     advice: first + "conclave operator snapshot schedule --data-dir DIRECTORY", since: saveDue))
         }
         guard saves.doneAt != nil else { return findings }

@@ -5,7 +5,7 @@ internal import Synchronization
 
 /// Notices that this node could not save the next snapshot, or does not see the newest one. Safe from any thread.
 ///
-/// It works beside the poll for findings, because a directory of another machine may hang.
+/// It works beside the poll for findings, because the store may hang.
 final class DirectoryWatch: Sendable {
     private static let pause = Swift.Duration.seconds(4)
 
@@ -17,18 +17,23 @@ final class DirectoryWatch: Sendable {
 
     /// Until it is cancelled.
     func run() async {
+        var rest: Swift.Duration
         repeat {
+            rest = Self.pause
             var found: String?
             if let backups = try? snapshots.store.backups(), backups.schedule != nil {
-                do { try await snapshots.check(backups) } catch { found = "\(error)" }
+                do {
+                    try await snapshots.check(backups)
+                    rest = snapshots.settings.store?.restBetweenLooks ?? rest
+                } catch { found = "\(error)" }
             }
             problem.withLock { [found] in $0 = found }
-        } while (try? await Task.sleep(for: Self.pause)) != nil
+        } while (try? await Task.sleep(for: rest)) != nil
     }
 
     var findings: [Finding] {
         guard let problem = problem.withLock({ $0 }) else { return [] }
-        let first = snapshots.settings.snapshotDirectory == nil ? SharedSnapshots.directoryAdvice : ""
+        let first = snapshots.settings.store == nil ? SharedSnapshots.directoryAdvice : ""
         // One look may miss a snapshot that a newer one has just replaced.
         return [
             Finding(

@@ -18,14 +18,14 @@ enum SharedDirectory {
     /// A quick look.
     ///
     /// - Throws: ``CommandFailure`` if there is no answer; what `body` throws.
-    static func check(_ body: @escaping @Sendable () throws -> Void) async throws {
+    static func check<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        let end = eventLoop.makePromise(of: Void.self)
+        let end = eventLoop.makePromise(of: Result.self)
         let timer = eventLoop.scheduleTask(in: patience) {
             end.fail(CommandFailure(description: "the snapshot-directory does not answer; is the machine that has it up?"))
         }
         defer { timer.cancel() }
-        try await run(on: checks, end, body)
+        return try await run(on: checks, end, body)
     }
 
     /// One work after the other. Returns early when the task is cancelled, and the work goes on.

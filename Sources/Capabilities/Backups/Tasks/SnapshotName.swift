@@ -9,12 +9,19 @@ internal import State
 /// The beginning tells the snapshots of a cluster from those of one that was restored from them, which has the same id.
 /// Whatever else lies in their directory is somebody else's.
 struct SnapshotName {
-    private let prefix: String
+    /// How the names of one schedule begin.
+    let prefix: String
     private static let suffix = ".snapshot"
 
     init(cluster: String, scheduledAt: Timestamp) {
-        prefix = "conclave-\(cluster.prefix(8))-\(String(scheduledAt.millisecondsSince1970 / 1_000, radix: 16))-"
+        prefix = Self.beginning(cluster: cluster) + String(scheduledAt.millisecondsSince1970 / 1_000, radix: 16) + "-"
     }
+
+    /// How the names of all schedules of a cluster begin; without one, those of all clusters.
+    static func beginning(cluster: String?) -> String { "conclave-" + (cluster.map { "\($0.prefix(8))-" } ?? "") }
+
+    /// The part of a name that tells its cluster.
+    static func cluster(in name: String) -> Substring { name.dropFirst(beginning(cluster: nil).count).prefix(8) }
 
     func text(at time: Timestamp) -> String {
         let time = UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix { $0 != "." }
@@ -35,9 +42,9 @@ struct SnapshotName {
         }
     }
 
-    /// When a snapshot of any schedule of that cluster was saved, as RFC 3339; nil for another file.
-    static func time(in name: String, cluster: String) -> String? {
-        guard name.hasPrefix("conclave-\(cluster.prefix(8))-"), name.hasSuffix(suffix) else { return nil }
+    /// When a snapshot of any schedule and cluster was saved, as RFC 3339; nil for another file.
+    static func time(in name: String) -> String? {
+        guard name.hasPrefix(beginning(cluster: nil)), name.hasSuffix(suffix) else { return nil }
         let time = name.dropLast(suffix.count).suffix(16)
         guard isTime(time) else { return nil }
         var digits = time.filter(\.isNumber).makeIterator()
@@ -46,7 +53,7 @@ struct SnapshotName {
 
     private static func isTime(_ text: Substring) -> Bool { String(text.map { $0.isASCII && $0.isNumber ? "0" : $0 }) == "00000000T000000Z" }
 
-    private func isOwn(_ name: String) -> Bool {
+    func isOwn(_ name: String) -> Bool {
         guard name.hasPrefix(prefix), name.hasSuffix(Self.suffix) else { return false }
         return Self.isTime(name.dropFirst(prefix.count).dropLast(Self.suffix.count))
     }

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 
@@ -75,6 +76,9 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "Directory that all nodes share, for the snapshots of 'conclave operator snapshot schedule'. (default: none)")
     var snapshotDirectory: String?
 
+    @Option(help: "s3://BUCKET/PREFIX for those snapshots, in place of a directory. (default: none)")
+    var snapshotUrl: String?
+
     @Option(help: "Whether this node records calls, whatever 'conclave audit on' or 'off' said. (default: as the cluster)")
     var audit: String?
 
@@ -108,6 +112,11 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "PEM file with the key of that certificate.")
     var auditKeyFile: String?
 
+    @Option(help: "s3://BUCKET/PREFIX where the audit trail is archived. (default: none)")
+    var auditArchiveUrl: String?
+
+    @OptionGroup(title: S3Options.title) var s3: S3Options
+
     /// Every setting, in the order in which `conclave check` shows them.
     static var settings: [(name: String, flag: KeyPath<ServeFlags, String?>)] {
         [
@@ -122,7 +131,8 @@ struct ServeFlags: ParsableArguments {
             ("audit-copy-keep-bytes", \.auditCopyKeepBytes),
             ("audit-syslog", \.auditSyslog), ("audit-sink", \.auditSink), ("audit-sink-authorization-file", \.auditSinkAuthorizationFile),
             ("audit-ca-file", \.auditCaFile), ("audit-certificate-file", \.auditCertificateFile), ("audit-key-file", \.auditKeyFile),
-        ]
+            ("audit-archive-url", \.auditArchiveUrl), ("snapshot-url", \.snapshotUrl),
+        ] + S3Options.settings.map { ($0.name, (\ServeFlags.s3).appending(path: $0.flag)) }
     }
 
     private var tlsNameList: String? { tlsNames.isEmpty ? nil : tlsNames.joined(separator: ",") }

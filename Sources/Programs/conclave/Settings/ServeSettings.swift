@@ -28,8 +28,8 @@ struct ServeSettings: Sendable {
     var apiAdvertise: NodeAddress?
     /// `ops-listen`: address and port of health and metrics, without TLS or signature. Default: none.
     var opsAddress: (host: String, port: Int)?
-    /// `snapshot-directory`: where the scheduled snapshots go, a directory that all nodes share. Default: none; then this node saves none.
-    var snapshotDirectory: String?
+    /// `snapshot-directory`, or `snapshot-url` with `s3-...`: where the scheduled snapshots go. Default: nowhere; then this node saves none.
+    let backups: BackupSettings
     /// `join`: peer addresses of members of the cluster that this node is to join, separated by commas. Without meaning once it has.
     var joinAddresses: [NodeAddress] = []
     /// `join-token-file`: the token, if it is not in the environment variable CONCLAVE_JOIN_TOKEN.
@@ -87,7 +87,6 @@ struct ServeSettings: Sendable {
                 description: "'\(given.text)' (\(given.origin)) stands for every address of this machine, which no other node can dial; "
                     + "say with peer-advertise (HOST:PORT) where the others reach this one")
         }
-        snapshotDirectory = try source.read("snapshot-directory", Reader.path)
         joinAddresses = try source.readList("join", Reader.address)
         joinTokenFile = try source.read("join-token-file", Reader.path)
         joinIdentityFile = try source.read("join-identity-file", Reader.path)
@@ -108,11 +107,7 @@ struct ServeSettings: Sendable {
         if let level = try source.read("log-level", Reader.logLevel) { logLevel = level }
         audit = try AuditSettings(source)
         auditRetention = try Retention(source)
-    }
-
-    var backups: BackupSettings {
-        BackupSettings(
-            snapshotDirectory: snapshotDirectory, dataDirectory: dataDirectory, sealKeyFile: sealKeyFile, reserveFreeByteCount: reserveFreeByteCount)
+        backups = try BackupSettings(source, dataDirectory: dataDirectory, sealKeyFile: sealKeyFile, reserveFreeByteCount: reserveFreeByteCount)
     }
 
     /// What clients dial, once it is known at which port the API listens.

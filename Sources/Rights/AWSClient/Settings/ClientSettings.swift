@@ -47,7 +47,7 @@ package struct ClientSettings: Sendable {
         return text
     }
 
-    private static func roleARN(_ text: String) throws(Objection) -> String {
+    static func roleARN(_ text: String) throws(Objection) -> String {
         guard text.isVisibleASCII, text.hasPrefix("arn:"), text.contains(":role/") else {
             throw Objection("is not the ARN of a role, like arn:aws:iam::123456789012:role/app")
         }

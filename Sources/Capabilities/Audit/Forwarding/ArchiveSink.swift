@@ -1,0 +1,57 @@
+internal import AWSClient
+internal import AuditRecords
+internal import AuditTrail
+internal import CZlib
+internal import CommandLine
+internal import Crypto
+internal import Processes
+
+/// Puts records into S3 as JSON lines with gzip: `REGION/2026/01/31/node-1-FIRST-LAST-HASH.jsonl.gz`.
+///
+/// The name has the numbers of the records and the keyed hash of the last one. So an object is only ever replaced by the same content, whatever a
+/// retry, a restored cluster or another cluster writes under the prefix.
+struct ArchiveSink: AuditSink {
+    let name = "archive"
+    let setting = "audit-archive-url"
+    /// Each object costs a request.
+    let batching = Batching(countMax: 5_000, pause: .seconds(60))
+    let folder: S3Folder
+
+    func deliver(_ events: [CloudTrailEvent], region: String) async throws {
+        var rest = events[...]
+        while let first = rest.first {
+            let (name, content, count) = try await blocking { [rest] in
+                let day = first.time.prefix(10)
+                let events = rest.prefix { $0.time.hasPrefix(day) }
+                let last = (events.last ?? first).entry.head
+                let numbers = [first.entry.head.count, last.count].map { ("0000000000000000" + String($0)).suffix(16) }.joined(separator: "-")
+                let file = "node-\(first.entry.node)-\(numbers)-\(last.link.description.prefix(8)).jsonl.gz"
+                let name = "\(region)/\(day.replacing("-", with: "/"))/\(file)"
+                return (name, try Self.gzip(events.flatMap { ($0.json.asOneLine + "\n").utf8 }), events.count)
+            }
+            try await folder.put(name, content, type: "application/gzip")
+            rest = rest.dropFirst(count)
+        }
+    }
+
+    private static func gzip(_ plain: [UInt8]) throws -> [UInt8] {
+        let noMemory = CommandFailure(description: "there is no memory to compress the records")
+        // zlib keeps the address of the stream.
+        let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
+        defer { stream.deallocate() }
+        stream.initialize(to: z_stream())
+        // 16 more window bits ask for gzip's header (zlib.h, deflateInit2).
+        guard deflateInit2_(stream, Z_BEST_SPEED, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION, CInt(MemoryLayout<z_stream>.size)) == Z_OK
+        else { throw noMemory }
+        defer { deflateEnd(stream) }
+        let room = Int(deflateBound(stream, uLong(plain.count)))
+        return try [UInt8](unsafeUninitializedCapacity: room) { output, count in
+            try plain.withUnsafeBufferPointer { input in
+                (stream.pointee.next_in, stream.pointee.avail_in) = (UnsafeMutablePointer(mutating: input.baseAddress), uInt(input.count))
+                (stream.pointee.next_out, stream.pointee.avail_out) = (output.baseAddress, uInt(room))
+                guard deflate(stream, Z_FINISH) == Z_STREAM_END else { throw noMemory }
+            }
+            count = Int(stream.pointee.total_out)
+        }
+    }
+}

@@ -1,0 +1,54 @@
+internal import AWSClient
+internal import CommandLine
+internal import Glibc
+
+/// The snapshot that an operator names for a command to read: a file, an object in S3, or a prefix there for its newest snapshot.
+struct SnapshotSource {
+    static let help = "The snapshot: a file, s3://BUCKET/KEY, or s3://BUCKET/PREFIX/ for the newest scheduled one there."
+
+    let text: String
+    let s3: S3Options
+
+    /// - Parameters:
+    ///   - cluster: Whose newest snapshot a prefix stands for. Without it, the prefix must hold those of only one cluster.
+    ///   - directory: Where a download is kept, in a file without a name.
+    ///   - spareByteCount: What a download must leave free there.
+    func fetch(of cluster: String? = nil, into directory: String, sparing spareByteCount: Int = 0) async throws -> LocalSnapshot {
+        guard S3Address.isMeant(by: text) else { return LocalSnapshot(address: text, path: try Self.path(text)) }
+        let address = try Given(text: text, origin: "the snapshot").read(S3Address.read)
+        let object = text.hasSuffix("/") ? nil : address.object
+        let store = S3Store(folder: S3Folder(object?.folder ?? address, try s3.read()), scratchDirectory: directory, spareByteCount: spareByteCount)
+        let progress = ProgressLine("Downloading the snapshot")
+        defer { progress.end() }
+        guard let name = object?.name else { return try await store.fetch(try await newest(in: store, of: cluster)) }
+        guard try await store.has(name) else {
+            throw CommandFailure(description: "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
+        }
+        return try await store.fetch(name)
+    }
+
+    private func newest(in store: S3Store, of cluster: String?) async throws -> String {
+        let all = try await ListSnapshots.all(in: store, of: cluster)
+        guard let newest = all.first else {
+            throw CommandFailure(description: "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
+        }
+        guard Set(all.map { SnapshotName.cluster(in: $0.file) }).count == 1 else {
+            throw CommandFailure(
+                description: "'\(text)' has snapshots of several clusters; name one that 'conclave operator snapshot list' shows for this address")
+        }
+        return newest.file
+    }
+
+    /// Where the file is that may be named through a link.
+    private static func path(_ file: String) throws(CommandFailure) -> String {
+        var status = stat()
+        guard file != "-", stat(file, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
+            throw CommandFailure(
+                description: "'\(file)' is no file, and a snapshot is read more than once; save it to a file first, or name one in a directory")
+        }
+        guard let path = SnapshotTarget.resolve(file) else {
+            throw CommandFailure(description: "cannot open '\(file)': \(String(cString: strerror(errno)))")
+        }
+        return path
+    }
+}

@@ -1,0 +1,56 @@
+internal import CommandLine
+internal import Files
+internal import FoundationEssentials
+internal import Glibc
+internal import State
+
+/// Snapshots in a directory that the nodes share.
+struct DirectoryStore: SnapshotStore {
+    let address: String
+    let doubt = "is its directory the same on every node, and mounted?"
+    let restBetweenLooks = Swift.Duration.seconds(4)
+
+    func reach() async throws {
+        try await SharedDirectory.check {
+            // The dot finds out what is no directory.
+            guard access("\(address)/.", R_OK | W_OK | X_OK) == 0 else {
+                let advice =
+                    switch errno {
+                    case ENOENT: "create the directory, or mount its file system"
+                    case EACCES, EROFS: "let the user who runs this node write there"
+                    default: "name another in the configuration of every node"
+                    }
+                throw CommandFailure(description: "cannot use the snapshot-directory '\(address)': \(String(cString: strerror(errno))); \(advice)")
+            }
+        }
+    }
+
+    func has(_ name: String) async throws -> Bool {
+        try await reach()
+        return try await SharedDirectory.check { access(address(of: name), F_OK) == 0 }
+    }
+
+    func list(_ beginning: String) async throws -> [(name: String, byteCount: Int)] {
+        try await SharedDirectory.check {
+            guard let names = try? FileManager.default.contentsOfDirectory(atPath: address) else {
+                throw CommandFailure(description: "cannot read the snapshot-directory '\(address)'; create the directory, or mount its file system")
+            }
+            return names.filter { $0.hasPrefix(beginning) }.compactMap { name in
+                var facts = stat()
+                // The leader may have deleted it just now.
+                return stat(address(of: name), &facts) == 0 ? (name, facts.st_size) : nil
+            }
+        }
+    }
+
+    func save(_ name: String, write: @escaping @Sendable (String) throws -> SnapshotSummary) async throws -> SnapshotSummary {
+        try await SharedDirectory.work { try write(address(of: name)) }
+    }
+
+    func fetch(_ name: String) -> LocalSnapshot { LocalSnapshot(address: address(of: name), path: address(of: name)) }
+
+    func delete(_ name: String) async throws { try await SharedDirectory.work { try DurableFile.remove(address(of: name)) } }
+
+    /// A draft that a crash has left is listed like any file, and is deleted with the snapshots of its time.
+    func discardUnfinished(_ beginning: String, where isAbandoned: (String) -> Bool) {}
+}

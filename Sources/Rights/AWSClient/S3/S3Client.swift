@@ -1,0 +1,126 @@
+internal import Access
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import FoundationEssentials
+internal import NIOCore
+internal import NIOHTTP1
+internal import Processes
+internal import Synchronization
+internal import Telemetry
+
+/// Signed requests to one bucket. It follows no redirect. Safe from any thread.
+final class S3Client: Sendable {
+    struct Request {
+        let method: HTTPMethod
+        /// Nil for the bucket itself.
+        var key: String?
+        var query: [(name: String, value: String)] = []
+        var headers: [(name: String, value: String)] = []
+        var body: [UInt8] = []
+        /// How often it is sent while the failure may pass.
+        var attempts = 3
+    }
+
+    /// For a whole part: a link of 70 kB/s is enough.
+    private static let answerTimeout = TimeAmount.seconds(120)
+    private static let renewalLeadSeconds: Int64 = 300
+
+    private let settings: S3Settings
+    private let endpoint: APIEndpoint
+    private let bucketPath: String
+    private let idle = Mutex<HTTPSConnection?>(nil)
+    /// Those of a role. A user's key is read for each request, so that its file can be replaced.
+    private let session = Mutex<AccessCredentials?>(nil)
+
+    init(bucket: String, _ settings: S3Settings) {
+        self.settings = settings
+        (endpoint, bucketPath) = settings.place(of: bucket)
+    }
+
+    /// - Returns: An answer that is no error.
+    func send(_ request: Request) async throws -> ClusterAnswer {
+        var attempt = 1
+        while true {
+            do {
+                let answer = try await exchange(request, as: try await credentials())
+                guard let refusal = Self.refusal(in: answer, to: request.method) else { return answer }
+                // The store may have ended the session early.
+                if [400, 403].contains(answer.status) { session.withLock { $0 = nil } }
+                throw refusal
+            } catch let failure as ClientFailure {
+                try Task.checkCancellation()
+                guard failure.mayPass, failure.distrust == nil, attempt < request.attempts else { throw failure }
+            }
+            try await Task.sleep(for: .milliseconds(250 << attempt))
+            attempt += 1
+        }
+    }
+
+    /// For an answer of 200 that lacks what S3 always says.
+    var notS3: ClientFailure { ClientFailure("\(endpoint.url) does not answer as S3 does; check s3-endpoint-url") }
+
+    private func credentials() async throws -> AccessCredentials {
+        if let kept = session.withLock({ $0 }), kept.isGood(at: WallClock.seconds + Self.renewalLeadSeconds) { return kept }
+        var fetcher = CredentialsFetcher(settings: settings.signIn)
+        (fetcher.server, fetcher.advice) = ("STS at \(settings.signIn.endpoint.url)", settings.tls.advice)
+        let fetched = try await fetcher.fetch()
+        if settings.signIn.roleARN != nil { session.withLock { $0 = fetched } }
+        return fetched
+    }
+
+    private func exchange(_ request: Request, as credentials: AccessCredentials) async throws -> ClusterAnswer {
+        let path = request.key.map { "\(bucketPath)/\($0)" } ?? (bucketPath.isEmpty ? "/" : bucketPath)
+        let query = request.query.map { "\($0.name)=\($0.value.percentEncoded)" }.joined(separator: "&")
+        let headers = try await blocking { self.headers(of: request, path: path, query: query, as: credentials) }
+        let segments = path.utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self).percentEncoded }
+        let target = "/" + segments.joined(separator: "/") + (query.isEmpty ? "" : "?\(query)")
+        func send(on connection: HTTPSConnection) async throws -> ClusterAnswer {
+            let answer = try await connection.send(request.method, target, headers: headers, body: ByteBuffer(bytes: request.body))
+            // A store may refuse before it has read the body, and then the connection is of no more use.
+            var spare: HTTPSConnection? = connection
+            if answer.status < 300 { idle.withLock { swap(&$0, &spare) } }
+            await spare?.close()
+            return answer
+        }
+        // The store may be closing a connection that was idle.
+        if let kept = idle.withLock({ $0.take() }), kept.isOpen, let answer = try? await send(on: kept) { return answer }
+        try Task.checkCancellation()
+        return try await send(
+            on: try await HTTPSConnection.open(
+                endpoint, tls: settings.tls, answerTimeout: Self.answerTimeout, answerByteCountMax: S3Folder.partByteCount))
+    }
+
+    /// - Parameter path: Not encoded. The signer encodes it once, which is how S3 signs; other services encode twice.
+    private func headers(of request: Request, path: String, query: String, as credentials: AccessCredentials) -> [(name: String, value: String)] {
+        let body = request.body
+        var headers = request.headers + [("host", endpoint.hostHeader), ("x-amz-content-sha256", SHA256.hash(body.span.bytes).hex)]
+        if request.method == .PUT, let sum = MD5.hash(body.span.bytes) { headers.append(("content-md5", Data(sum).base64EncodedString())) }
+        if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
+        let signer = RequestSigner(accessKeyID: credentials.accessKeyID, secret: credentials.secret, region: settings.region, service: "s3")
+        return headers
+            + signer.sign(
+                method: request.method.rawValue, path: path, query: query, headers: headers, body: body.span.bytes, now: WallClock.milliseconds)
+    }
+
+    /// Nil for a success. CompleteMultipartUpload sends its status before it knows the result, so its error may come with 200.
+    static func refusal(in answer: ClusterAnswer, to method: HTTPMethod) -> ClientFailure? {
+        let document = XMLAnswer(body: answer.body)
+        guard !(200..<300).contains(answer.status) || (method == .POST && document.text("Code") != nil) else { return nil }
+        let code = document.text("Code").map { String($0.prefix(64)).asOneLine }
+        let advice: String? =
+            switch code {
+            case "NoSuchBucket": "create the bucket, or correct the address"
+            case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken": "check the credentials for S3"
+            case "AccessDenied": "check the credentials for S3, and their rights on the bucket"
+            case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException": "set s3-region to the bucket's region"
+            case "RequestTimeTooSkewed": "check the clock of this machine"
+            default: nil
+            }
+        let message = document.text("Message").map { String($0.prefix(200).dropLast($0.hasSuffix(".") ? 1 : 0)).asOneLine }
+        let words = [message, advice].compactMap(\.self).joined(separator: "; ")
+        var failure = ClientFailure(status: answer.status, code: code, message: words.isEmpty ? nil : words, from: "the store")
+        if ["InternalError", "SlowDown", "RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch"].contains(code) { failure.mayPass = true }
+        return failure
+    }
+}

@@ -1,0 +1,45 @@
+package import ArgumentParser
+package import CommandLine
+
+/// The flags of ``S3Settings``: the same for a node and for the commands that take an `s3://` address.
+package struct S3Options: ParsableArguments {
+    package static let title = "S3 (or the variables CONCLAVE_S3_...)"
+
+    @Option(help: "Where a compatible store is: https://HOST:PORT. (default: AWS)")
+    package var s3EndpointUrl: String?
+
+    @Option(help: "Region of the bucket. (default: AWS_REGION, or us-east-1)")
+    package var s3Region: String?
+
+    @Option(help: "PEM file with the authorities of the store and its STS. (default: the system's)")
+    package var s3CaFile: String?
+
+    @Option(help: "File with an access key in AWS's format, as the profile 'default'. (default: the AWS_... variables)")
+    package var s3CredentialsFile: String?
+
+    @Option(help: "ARN of the role to assume for S3.")
+    package var s3RoleArn: String?
+
+    @Option(help: "File with the web identity token for that role.")
+    package var s3WebIdentityTokenFile: String?
+
+    @Option(help: "Where the role is assumed: https://HOST:PORT. (default: s3-endpoint-url, or AWS)")
+    package var s3StsEndpointUrl: String?
+
+    package init() {}
+
+    package static var settings: [(name: String, flag: KeyPath<S3Options, String?>)] {
+        [
+            ("s3-endpoint-url", \.s3EndpointUrl), ("s3-region", \.s3Region), ("s3-ca-file", \.s3CaFile),
+            ("s3-credentials-file", \.s3CredentialsFile), ("s3-role-arn", \.s3RoleArn),
+            ("s3-web-identity-token-file", \.s3WebIdentityTokenFile), ("s3-sts-endpoint-url", \.s3StsEndpointUrl),
+        ]
+    }
+
+    /// These flags, and then the variables.
+    package func read() throws(CommandFailure) -> S3Settings {
+        var flags: [String: String] = [:]
+        for (name, flag) in Self.settings { flags[name] = self[keyPath: flag] }
+        return try S3Settings(SettingsSource(flags: flags, variable: Variables.text))
+    }
+}

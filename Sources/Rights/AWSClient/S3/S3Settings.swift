@@ -1,0 +1,88 @@
+package import CommandLine
+internal import Encodings
+
+/// Which store has the `s3://` addresses, and as whom it is called. docs/run/settings.md explains the settings.
+package struct S3Settings: Sendable {
+    /// Nil for AWS.
+    private let endpoint: APIEndpoint?
+    private let endpointOfAWS: APIEndpoint
+    let region: String
+    let tls: ClientTLS
+    /// Gets the credentials.
+    let signIn: ClientSettings
+
+    /// Also reads the files of the key and of the authorities, so that a wrong path shows at once.
+    package init(_ source: SettingsSource) throws(CommandFailure) {
+        try self.init(source, variable: Variables.text)
+        if let file = tls.authorities { _ = try TextFile.readPEM(file) }
+        do throws(ClientFailure) { _ = try signIn.identity.userCredentials() } catch { throw CommandFailure(description: error.description) }
+    }
+
+    /// - Parameter variable: For the variables of AWS's tools.
+    init(_ source: SettingsSource, variable: (String) -> String?) throws(CommandFailure) {
+        let endpoint = try source.read("s3-endpoint-url", Self.endpoint)
+        // Variables that are set for another server, such as this cluster, are not shown to the store.
+        let isForOther = variable("AWS_ENDPOINT_URL").map { endpoint == nil || (try? APIEndpoint.read($0)) != endpoint } ?? false
+        func ofAWS(_ name: String) -> Given? { isForOther ? nil : variable(name).map { Given(text: $0, origin: name) } }
+
+        let region = try (source.given("s3-region") ?? ofAWS("AWS_REGION") ?? ofAWS("AWS_DEFAULT_REGION"))?.read(Self.region) ?? "us-east-1"
+        let authorities = try source.read("s3-ca-file", Reader.file)
+        let (keyFile, tokenFile) = (try source.read("s3-credentials-file", Reader.file), try source.read("s3-web-identity-token-file", Reader.file))
+        var role = source.given("s3-role-arn")
+        let identity: ClientIdentity
+        switch (keyFile, tokenFile) {
+        case (_?, _?): throw CommandFailure(description: "s3-credentials-file and s3-web-identity-token-file exclude each other; give one of them")
+        case (let file?, nil): identity = .profile("default", file: file)
+        case (nil, let file?): identity = .webIdentity(tokenFile: file)
+        case (nil, nil) where ofAWS("AWS_ACCESS_KEY_ID") != nil: identity = .variables
+        case (nil, nil):
+            guard let file = ofAWS("AWS_WEB_IDENTITY_TOKEN_FILE") else {
+                throw CommandFailure(
+                    description: "no credentials for S3: give s3-credentials-file, or s3-role-arn and s3-web-identity-token-file"
+                        + (isForOther ? "; the AWS_... variables do not count, because AWS_ENDPOINT_URL names another server" : ""))
+            }
+            (identity, role) = (.webIdentity(tokenFile: file.text), role ?? ofAWS("AWS_ROLE_ARN"))
+        }
+        if role == nil, case .webIdentity(let file) = identity {
+            throw CommandFailure(description: "no role for the token in '\(file)': give s3-role-arn")
+        }
+        let (sts, stsOfAWS) = (try source.read("s3-sts-endpoint-url", Self.endpoint), try Self.endpoint(of: "sts", in: region))
+        var signIn = ClientSettings(endpoint: sts ?? endpoint ?? stsOfAWS, region: region, authoritiesFile: authorities, identity: identity)
+        signIn.roleARN = try role?.read(ClientSettings.roleARN)
+        endpointOfAWS = try Self.endpoint(of: "s3", in: region)
+        (self.endpoint, self.region, self.signIn) = (endpoint, region, signIn)
+        tls = ClientTLS(authorities: authorities, advice: "name the store's certificate authority in s3-ca-file")
+    }
+
+    /// Where a bucket is, and how its paths begin. AWS has the bucket in the host's name if a certificate can match that; other stores have it in
+    /// the path.
+    func place(of bucket: String) -> (endpoint: APIEndpoint, path: String) {
+        if let endpoint { return (endpoint, "/\(bucket)") }
+        guard bucket.allSatisfy(Self.isOfLabel), let own = try? APIEndpoint.read("https://\(bucket).\(endpointOfAWS.address.host)") else {
+            return (endpointOfAWS, "/\(bucket)")
+        }
+        return (own, "")
+    }
+
+    private static func endpoint(of service: String, in region: String) throws(CommandFailure) -> APIEndpoint {
+        let domain = region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
+        return try Given(text: region, origin: "s3-region").read { _ throws(Objection) in try endpoint("https://\(service).\(region).\(domain)") }
+    }
+
+    private static func endpoint(_ text: String) throws(Objection) -> APIEndpoint {
+        guard let endpoint = try? APIEndpoint.read(text) else {
+            throw Objection("is not an address like https://s3.example.org:9000; it needs https, and takes no path")
+        }
+        return endpoint
+    }
+
+    /// It becomes a part of a host's name.
+    private static func region(_ text: String) throws(Objection) -> String {
+        guard !text.isEmpty, text.lowercased().allSatisfy(isOfLabel) else { throw Objection("is not the name of a region, like eu-central-1") }
+        return text
+    }
+
+    private static func isOfLabel(_ character: Character) -> Bool {
+        character.isASCII && (character.isLowercase || character.isNumber || character == "-")
+    }
+}
