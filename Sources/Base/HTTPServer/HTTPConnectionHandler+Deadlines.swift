@@ -1,4 +1,5 @@
 internal import NIOCore
+internal import TLS
 
 /// The way of time. One timer per connection, set anew only when a deadline comes nearer; a deadline that moved away costs nothing until
 /// the timer fires and sees it.
@@ -47,10 +48,9 @@ extension HTTPConnectionHandler {
             self.wait = wait
             waitingSince = context.eventLoop.now
         }
-        guard let deadline = nearestDeadline, deadline < timerDeadline ?? .distantFuture else { return }
+        guard let deadline = nearestDeadline, deadline < timer?.deadline ?? .distantFuture else { return }
         timer?.cancel()
-        timerDeadline = deadline
-        timer = context.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { self.timerFired() }
+        timer = timers.schedule(at: deadline, on: context.eventLoop) { self.timerFired() }
     }
 
     private var nearestDeadline: NIODeadline? {
@@ -62,7 +62,6 @@ extension HTTPConnectionHandler {
 
     private func timerFired() {
         timer = nil
-        timerDeadline = nil
         guard let context, phase < .closed else { return }
         let now = context.eventLoop.now
         if let flushingSince, now >= flushingSince + configuration.writeTimeout { return close() }

@@ -231,7 +231,6 @@ extension HTTPConnectionHandler {
         phase = .closed
         timer?.cancel()
         timer = nil
-        timerDeadline = nil
         brake?.cancel()
         brake = nil
         for slot in slots { slot.response?.wipe() }

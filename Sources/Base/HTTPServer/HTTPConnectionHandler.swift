@@ -1,5 +1,6 @@
 internal import NIOCore
 internal import NIOTLS
+internal import TLS
 
 /// One HTTP/1.1 connection: requests in, answers out in the order of the requests (RFC 9112, section 9.3.2).
 ///
@@ -85,19 +86,21 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     var wait = Wait.nothing
     var waitingSince = NIODeadline.uptimeNanoseconds(0)
     var flushingSince: NIODeadline?
-    var timer: Scheduled<Void>?
-    var timerDeadline: NIODeadline?
+    let timers: ConnectionTimers
+    var timer: ConnectionTimers.Timer?
 
     /// - Parameters:
     ///   - budget: Shared by all connections of the server.
     ///   - uploadBudget: The same for ``Upload``s.
     ///   - isSecured: Whether a TLS handler lies below; time is counted from the end of its handshake then.
+    ///   - timers: Shared by the server's connections on this event loop.
     ///   - handshakeCompleted: Called once at the end of that handshake.
     init(
         configuration: HTTPConnectionConfiguration, responder: any Responder, budget: InputBudget,
         uploadBudget: InputBudget = InputBudget(byteCountMax: 0), isSecured: Bool, client: ClientPresence = ClientPresence(),
-        handshakeCompleted: @escaping () -> Void = {}
+        timers: ConnectionTimers = ConnectionTimers(), handshakeCompleted: @escaping () -> Void = {}
     ) {
+        self.timers = timers
         self.client = client
         self.configuration = configuration
         self.responder = responder

@@ -75,24 +75,28 @@ package final class HTTPServer: Sendable {
         let budget = InputBudget(byteCountMax: configuration.inputBytesMax)
         let uploadBudget = InputBudget(byteCountMax: configuration.uploadBytesMax)
         let ownGroup = group == nil ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoopCount) : nil
-        let bootstrap = ServerBootstrap(group: group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton)
+        let loops = group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton
+        let timersOfLoops = loops.makeIterator().map { NIOLoopBoundBox.makeBoxSendingValue(ConnectionTimers(), eventLoop: $0) }
+        let bootstrap = ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            // Accepted sockets inherit it.
+            .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     let gate = AcceptGate(connectionsMax: configuration.connectionsMax + configuration.longPolls.extraConnections)
                     try channel.pipeline.syncOperations.addHandlers(AcceptBackoffHandler(), gate)
                 }
             }
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             // A client may close its direction and still read its answers.
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try connect(channel, registry: registry, tls: tls) { client, handshakeCompleted in
+                    let timers = timersOfLoops.first { $0.eventLoop === channel.eventLoop }?.value ?? ConnectionTimers()
+                    try connect(channel, registry: registry, tls: tls, timers: timers) { client, handshakeCompleted in
                         HTTPConnectionHandler(
                             configuration: configuration.connection, responder: responder, budget: budget, uploadBudget: uploadBudget,
-                            isSecured: tls != nil, client: client, handshakeCompleted: handshakeCompleted)
+                            isSecured: tls != nil, client: client, timers: timers, handshakeCompleted: handshakeCompleted)
                     }
                 }
             }
@@ -112,7 +116,7 @@ package final class HTTPServer: Sendable {
     ///
     /// - Parameter makeHandler: Given the client, and what to call at the end of the TLS handshake.
     private static func connect(
-        _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?,
+        _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?, timers: ConnectionTimers,
         makeHandler: (ClientPresence, @escaping () -> Void) -> HTTPConnectionHandler
     ) throws {
         guard let number = registry.admit(channel, address: channel.remoteAddress?.ipAddress, isHandshaking: tls != nil) else {
@@ -120,7 +124,7 @@ package final class HTTPServer: Sendable {
         }
         channel.closeFuture.whenComplete { _ in registry.remove(number) }
         let pipeline = channel.pipeline.syncOperations
-        if let tls { try pipeline.addHandler(TLSHandler(session: tls.current.makeServerSession())) }
+        if let tls { try pipeline.addHandler(TLSHandler(session: tls.current.makeServerSession(), timers: timers)) }
         let client = ClientPresence { registry.admitLongPolls(number) }
         try pipeline.addHandler(makeHandler(client) { registry.handshakeCompleted(number) })
     }

@@ -43,6 +43,8 @@ package final class TLSContext: @unchecked Sendable {
     let accepts: @Sendable (Certificate) -> Bool
     /// SHA-256 of the only authorities that a joining node trusts; set before the factory function returns, empty for the other kinds.
     var pinnedAuthorities: Set<Digest> = []
+    /// Whether a connection of TLS 1.3 gets one session ticket, with the first answer.
+    private(set) var givesTicket = false
 
     private init(
         minimumVersion: CInt, applicationProtocol: String, openProtocols: [String] = [], guests: GuestProtocol? = nil, isProtocolRequired: Bool,
@@ -94,6 +96,11 @@ package final class TLSContext: @unchecked Sendable {
         let name = Array("conclave api".utf8)
         try context.check(SSL_CTX_set_session_id_context(context.pointer, name, UInt32(name.count)))
         SSL_CTX_set_timeout(context.pointer, ticketLifetimeSeconds)
+        // libssl would send two in a packet of their own. Each costs a tenth of a handshake, and most clients use none.
+        try context.check(SSL_CTX_set_num_tickets(context.pointer, 0))
+        context.givesTicket = true
+        // The credential has its whole chain. libssl would try to complete it in every handshake.
+        shim_ctx_send_chain_as_given(context.pointer)
         return context
     }
 

@@ -47,7 +47,8 @@ package final class TLSHandler: ChannelDuplexHandler {
     /// The connection's session; its certificate, names and protocol are known once the handshake is done.
     package let session: TLSSession
     private let handshakeTimeout: TimeAmount
-    private var handshakeDeadline: Scheduled<Void>?
+    private let timers: ConnectionTimers
+    private var handshakeDeadline: ConnectionTimers.Timer?
     private var allocator = ByteBufferAllocator()
 
     /// Plaintext not yet encrypted, and how many bytes it is.
@@ -63,14 +64,17 @@ package final class TLSHandler: ChannelDuplexHandler {
     private var hasDelivered = false
     private var ownAnswersBytes = 0
     /// Looks now and then whether libssl's buffers may go; nil while they are gone.
-    private var idleCheck: Scheduled<Void>?
+    private var idleCheck: ConnectionTimers.Timer?
     private var wasActive = false
     /// close_notify was received, or the transport has already said why it ends: no truncation to report.
     private var isInputClosed = false
     private var hasTransportFailed = false
 
-    /// - Parameter session: A new session, from ``TLSContext/makeServerSession()`` or ``TLSContext/makeClientSession(to:resuming:)``.
-    package init(session: TLSSession, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeoutDefault) {
+    /// - Parameters:
+    ///   - session: A new session, from ``TLSContext/makeServerSession()`` or ``TLSContext/makeClientSession(to:resuming:)``.
+    ///   - timers: A listener with many connections gives the same to all on one event loop.
+    package init(session: TLSSession, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeoutDefault, timers: ConnectionTimers = .init()) {
+        self.timers = timers
         self.session = session
         self.handshakeTimeout = handshakeTimeout
     }
@@ -130,7 +134,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     private func start(_ context: ChannelHandlerContext) {
         guard state == .idle else { return }
         state = .handshaking
-        handshakeDeadline = context.eventLoop.assumeIsolated().scheduleTask(in: handshakeTimeout) {
+        handshakeDeadline = timers.schedule(at: context.eventLoop.now + handshakeTimeout, on: context.eventLoop) {
             if self.state == .handshaking { self.fail(context, TLSError(code: .handshakeTimedOut)) }
         }
         guard !continueHandshake(context), state == .handshaking else { return }
@@ -211,7 +215,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     }
 
     private func scheduleIdleCheck(_ context: ChannelHandlerContext) {
-        idleCheck = context.eventLoop.assumeIsolated().scheduleTask(in: Self.idleTime) {
+        idleCheck = timers.schedule(at: context.eventLoop.now + Self.idleTime, on: context.eventLoop) {
             self.idleCheck = nil
             guard self.state == .open || self.state == .outputClosed else { return }
             if self.wasActive {

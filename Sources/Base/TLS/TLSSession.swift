@@ -43,6 +43,8 @@ package final class TLSSession {
     /// (https://github.com/openssl/openssl/issues/23566). Changed by tests.
     var recordsPerKeyMax = 1 << 22
     private var recordsUnderKey = 0
+    /// Whether the next write takes the connection's session ticket along.
+    var owesTicket: Bool
 
     init(context: TLSContext) throws(TLSError) {
         ErrorQueue.clear()
@@ -52,6 +54,7 @@ package final class TLSSession {
         guard let bio = CiphertextBIO.make(over: wire) else { preconditionFailure("the system has no memory left") }
         SSL_set_bio(ssl, bio, bio)  // `ssl` now owns the one reference
         (self.ssl, self.context, self.wire) = (ssl, context, wire)
+        owesTicket = context.givesTicket
         SSL_set_ex_data(ssl, 0, Unmanaged.passUnretained(self).toOpaque())
     }
 
@@ -174,6 +177,11 @@ package final class TLSSession {
     ///   message after the handshake): repeat the same write after the next ``read(allocator:)``.
     package func write(_ plaintext: ByteBuffer) throws(TLSError) -> Bool {
         guard plaintext.readableBytes > 0 else { return true }
+        if owesTicket {
+            owesTicket = false
+            // The write below sends it. Refused before TLS 1.3, and in the middle of another message (SSL_new_session_ticket(3)).
+            _ = SSL_new_session_ticket(ssl)
+        }
         // The message that announces the new key goes out before the plaintext. Refused in the middle of another message, and before TLS 1.3.
         if recordsUnderKey >= recordsPerKeyMax, SSL_key_update(ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1 { recordsUnderKey = 0 }
         ErrorQueue.clear()

@@ -3,6 +3,7 @@ import Testing
 
 @testable import HTTPServer
 @testable import HTTPSupport
+@testable import TLS
 
 /// Row N6 of the threat model, in the time of an embedded event loop.
 @Suite struct HTTPDeadlineTests {
@@ -157,11 +158,11 @@ import Testing
     @Test func `requests in whole reads set no timer`() throws {
         let connection = try TestConnection(FakeResponder())
         try connection.receive(get("/1"))
-        let timerDeadline = connection.handler.timerDeadline
+        let timerDeadline = connection.handler.timer?.deadline
         for _ in 0..<100 {
             connection.advance(.milliseconds(10))
             try connection.receive(get("/1"))
         }
-        #expect(connection.handler.timerDeadline == timerDeadline)
+        #expect(connection.handler.timer?.deadline == timerDeadline)
     }
 }

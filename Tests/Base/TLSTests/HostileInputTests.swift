@@ -116,6 +116,7 @@ struct HostileInputTests {
     func writeInsideMessage() throws {
         // A ticket of more than 512 bytes, sent in records of 512: the client has the first, and writes.
         let context = try TestCertificates.apiContext()
+        SSL_CTX_set_num_tickets(context.pointer, 2)
         SSL_CTX_set_session_ticket_cb(
             context.pointer,
             { ssl, _ in

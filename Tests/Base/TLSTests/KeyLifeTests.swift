@@ -18,6 +18,7 @@ struct KeyLifeTests {
         server = Endpoint(try TestCertificates.apiContext().makeServerSession())
         connect(client, server)
         server.session.recordsPerKeyMax = 3
+        server.session.owesTicket = false
     }
 
     /// What the server sends for `bytes`, record by record (RFC 8446 section 5.1: type, version, length).

@@ -212,6 +212,20 @@ struct ResumptionTests {
         #expect(third.server.session.isResumed)
     }
 
+    @Test("the ticket comes with the first answer, and with no other")
+    func oneTicket() throws {
+        let client = Endpoint(try TestCertificates.apiClientContext().makeClientSession(to: .host("localhost")))
+        let server = Endpoint(try TestCertificates.apiContext().makeServerSession())
+        client.send([1])
+        connect(client, server)
+        #expect(server.received == [1] && client.session.ticket == nil)
+        server.send([2])
+        connect(client, server)
+        #expect(client.received == [2] && client.session.ticket != nil)
+        #expect(try server.session.write(ByteBuffer(bytes: [3])))
+        #expect(server.session.ciphertextBytes <= 1 + TLSSession.recordOverheadBytesMax)
+    }
+
     @Test("a ticket of another listener gives a full handshake, not a failure")
     func foreignTicket() throws {
         let client = try TestCertificates.apiClientContext()

@@ -1,0 +1,84 @@
+package import NIOCore
+
+/// The timers of many connections on one event loop, behind one timer of that loop. Confined to the loop.
+///
+/// To cancel one of its own timers, an event loop searches all of them, and a connection sets and cancels up to four. Beside thousands of idle
+/// connections that costs more than the handshake. Here each timer knows its place in the heap.
+package final class ConnectionTimers {
+    /// Runs its action once, unless it is cancelled before.
+    package final class Timer {
+        package let deadline: NIODeadline
+        /// Nil once it has fired or was cancelled.
+        fileprivate var pending: (owner: ConnectionTimers, action: () -> Void)?
+        fileprivate var position = 0
+
+        fileprivate init(deadline: NIODeadline) { self.deadline = deadline }
+
+        package func cancel() { pending?.owner.cancel(self) }
+    }
+
+    /// A binary heap, the earliest first.
+    private var heap: [Timer] = []
+    /// Never later than the earliest timer. It stays when that one is cancelled, and then finds nothing to do.
+    private var wakeUp: (deadline: NIODeadline, task: Scheduled<Void>)?
+
+    package init() {}
+
+    /// - Parameter loop: The current event loop, the same in every call.
+    package func schedule(at deadline: NIODeadline, on loop: any EventLoop, _ action: @escaping () -> Void) -> Timer {
+        let timer = Timer(deadline: deadline)
+        timer.pending = (self, action)
+        heap.append(timer)
+        settle(timer, from: heap.count - 1)
+        arm(loop)
+        return timer
+    }
+
+    private func cancel(_ timer: Timer) {
+        _ = remove(timer)
+        if heap.isEmpty { wakeUp.take()?.task.cancel() }
+    }
+
+    private func arm(_ loop: any EventLoop) {
+        guard let deadline = heap.first?.deadline, deadline < wakeUp?.deadline ?? .distantFuture else { return }
+        wakeUp?.task.cancel()
+        wakeUp = (deadline, loop.assumeIsolated().scheduleTask(deadline: deadline) { self.fire(loop) })
+    }
+
+    private func fire(_ loop: any EventLoop) {
+        wakeUp = nil
+        let now = loop.now
+        while let timer = heap.first, timer.deadline <= now { remove(timer)?() }
+        arm(loop)
+    }
+
+    /// - Returns: The timer's action.
+    private func remove(_ timer: Timer) -> (() -> Void)? {
+        let last = heap.removeLast()
+        if last !== timer { settle(last, from: timer.position) }
+        return timer.pending.take()?.action
+    }
+
+    /// Moves `timer` up or down from a free position to where it belongs.
+    private func settle(_ timer: Timer, from start: Int) {
+        var free = start
+        func fill(with other: Timer) {
+            heap[free] = other
+            swap(&free, &other.position)
+        }
+        while free > 0, timer.deadline < heap[(free - 1) / 2].deadline { fill(with: heap[(free - 1) / 2]) }
+        while 2 * free + 1 < heap.count {
+            let (left, right) = (heap[2 * free + 1], heap[min(2 * free + 2, heap.count - 1)])
+            let earlier = right.deadline < left.deadline ? right : left
+            guard earlier.deadline < timer.deadline else { break }
+            fill(with: earlier)
+        }
+        fill(with: timer)
+    }
+}
+
+@available(*, unavailable)
+extension ConnectionTimers: Sendable {}
+
+@available(*, unavailable)
+extension ConnectionTimers.Timer: Sendable {}
