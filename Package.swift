@@ -149,6 +149,7 @@ let package = Package(
             module("Explain", on: ["Audit", "ParameterStore", "SecretsManager", "SignIn"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             module("Console", on: ["ConsoleFiles", "Replicas"]),
+            module("Kubernetes", on: ["Operator"], unoptimized),
         ]),
 
         folder("Sources/Programs", [
@@ -160,7 +161,7 @@ let package = Package(
             module("Everyday", on: ["AWSClient"], unoptimized),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             program(
-                "conclave", on: ["Agent", "Backups", "Console", "Dev", "Everyday", "Explain", "Import", "Launcher", "Login", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Backups", "Console", "Dev", "Everyday", "Explain", "Import", "Kubernetes", "Launcher", "Login", "Watch"], unoptimized),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CMariaDB", "COpenSSL", "CPostgreSQL"], unoptimized),
         ]),
@@ -236,6 +237,7 @@ let package = Package(
             tests("BackupsTests", on: ["StateSupport"]),
             tests("SignInTests", on: ["StateSupport"]),
             tests("ExplainTests", on: ["APISupport"]),
+            tests("KubernetesTests", on: ["Kubernetes"]),
         ]),
 
         folder("Tests/Programs", [

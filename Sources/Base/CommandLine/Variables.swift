@@ -9,9 +9,11 @@ package enum Variables {
     package static let joinToken = "CONCLAVE_JOIN_TOKEN"
     /// Holds the secret of the first access key, where an operator chooses it.
     package static let secretAccessKey = "CONCLAVE_SECRET_ACCESS_KEY"
+    /// Holds what the Helm chart tells its containers.
+    package static let kubernetes = "CONCLAVE_KUBERNETES"
     /// What is no setting of `serve` and no mistake: variables of other commands, and of the scripts in Cluster/ and Tests/.
     private static let others: Set<String> = [
-        joinToken, secretAccessKey, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY", "CONCLAVE_CHECK",
+        joinToken, secretAccessKey, kubernetes, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY", "CONCLAVE_CHECK",
         "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_LONG", "CONCLAVE_NODES", "CONCLAVE_PRODUCTS_ONLY", "CONCLAVE_PROMTOOL",
         "CONCLAVE_REGION", "CONCLAVE_SECOND_ENDPOINT", "CONCLAVE_STATE_DIR", "CONCLAVE_TERRAFORM", "CONCLAVE_VENV",
     ]

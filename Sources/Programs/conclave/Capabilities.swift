@@ -4,6 +4,7 @@ internal import Console
 internal import Explain
 internal import IAM
 internal import KMS
+internal import Kubernetes
 internal import Operator
 internal import ParameterStore
 internal import Providers
@@ -34,6 +35,7 @@ extension Conclave: Program, SecretFollowing {
             SignInCapability.self,
             ExplainCapability.self,
             ConsoleCapability.self,
+            KubernetesCapability.self,
         ]
     }
 

@@ -10,6 +10,7 @@ internal import Crypto
 internal import Glibc
 internal import HTTPServer
 internal import Keyring
+internal import Kubernetes
 internal import Logging
 internal import NIOCore
 internal import NIOPosix
@@ -47,6 +48,7 @@ struct NodeProcess {
         let slips = Variables.unknown(among: Variables.names, settings: ServeSettings.names).map { Logger.MetadataValue.string($0) }
         if !slips.isEmpty { logger.warning("environment variables that are no settings are ignored", metadata: ["variables": .array(slips)]) }
         // Before the node joins or opens anything.
+        _ = try ChartPlan.given()
         if let files = settings.certificateFiles { _ = try NodeCertificate.load(certificate: files.certificate, key: files.key) }
         if !directory.holdsNode, !settings.joinAddresses.isEmpty {
             let join = NodeJoin(settings: settings, directory: directory, logger: logger, process: process)
@@ -85,6 +87,7 @@ struct NodeProcess {
         try await run(node, identity, audit, work, process)
         await member.close()
         if process.stopCause == .closed { try Closing.startAnew() }
+        if case .node = process.stopCause { try makeRoomForNextNode() }
         logger.notice("stopped")
     }
 
@@ -169,6 +172,7 @@ struct NodeProcess {
         _ process: ProcessEvents
     ) async throws -> ClusterMember {
         if let own = try data.store.node(identity.node), own.state != .active {
+            try makeRoomForNextNode()
             throw CommandFailure(
                 description: "node \(identity.node) was removed from the cluster and cannot come back; join again with an empty data directory")
         }
@@ -196,6 +200,13 @@ struct NodeProcess {
                 // Each peer may say so.
                 ended: { process.stop(.node($0)) })
         }
+    }
+
+    /// After the node's removal. Under the Helm chart nobody empties its volume by hand, and the cluster may grow again.
+    private func makeRoomForNextNode() throws {
+        guard try ChartPlan.given() != nil else { return }
+        let place = try PodVolume(directory).setNodeAside()
+        logger.notice("the data of the removed node is set aside", metadata: ["directory": "\(place)"])
     }
 
     /// Said once nothing else is said of serving clients, or a node that was removed would seem to go on.

@@ -1,0 +1,78 @@
+internal import AWSClient
+internal import Access
+internal import CommandLine
+internal import Crypto
+internal import FoundationEssentials
+internal import Keyring
+internal import NIOCore
+internal import Telemetry
+
+/// Calls Kubernetes' API server as the pod's service account, about objects of the release's namespace.
+struct KubernetesClient: Sendable {
+    enum Kind: String {
+        case configMap = "configmaps"
+        case secret = "secrets"
+        case statefulSet = "statefulsets"
+    }
+
+    private enum Method: String { case get, post, patch }
+    private struct Status: Decodable { let message: String }
+
+    let plan: ChartPlan
+
+    /// The object as JSON; nil if there is none.
+    func get(_ kind: Kind, _ name: String) async throws -> SecretBytes? {
+        try await send(.get, "\(path(kind))/\(name)", ByteBuffer(), nilAt: 404)
+    }
+
+    func read<Object: Decodable>(_ type: Object.Type, _ kind: Kind, _ name: String) async throws -> Object {
+        guard let json = try await get(kind, name) else { throw ClientFailure("\(kind.rawValue)/\(name) is missing; run 'helm upgrade'") }
+        return try JSONDecoder().decode(type, from: json.withUnsafeBytes { Data($0) })
+    }
+
+    /// Leaves an existing object of that name as it is.
+    func create(_ kind: Kind, _ object: ByteBuffer) async throws { _ = try await send(.post, path(kind), object, nilAt: 409) }
+
+    /// - Parameter patch: A JSON merge patch (RFC 7386).
+    /// - Returns: False if the patch names a `resourceVersion`, and the object has changed since.
+    func patch(_ kind: Kind, _ name: String, _ patch: some Encodable) async throws -> Bool {
+        try await send(.patch, "\(path(kind))/\(name)", ByteBuffer(bytes: try JSONEncoder().encode(patch)), nilAt: 409) != nil
+    }
+
+    /// The URL by which Kubernetes calls itself in the tokens of service accounts.
+    func issuer() throws -> String {
+        let text = try token()
+        do { return try WebIdentityToken(text, now: WallClock.seconds).issuer } catch {
+            throw ClientFailure("the tokens of this Kubernetes cannot serve as web identities: \(error.message)")
+        }
+    }
+
+    private func path(_ kind: Kind) -> String {
+        "\(kind == .statefulSet ? "/apis/apps/v1" : "/api/v1")/namespaces/\(plan.namespace)/\(kind.rawValue)"
+    }
+
+    /// Read for each call: Kubernetes replaces it every few minutes.
+    private func token() throws -> String { try PrivateFile.readText(plan.credentials + "/token").revealed.trimmed }
+
+    private func send(_ method: Method, _ path: String, _ body: ByteBuffer, nilAt status: Int) async throws -> SecretBytes? {
+        let endpoint = try Given(text: plan.server, origin: Variables.kubernetes).read(APIEndpoint.read)
+        let headers = [
+            ("host", endpoint.hostHeader), ("authorization", "Bearer \(try token())"), ("accept", "application/json"), ("user-agent", "conclave"),
+            ("content-type", method == .patch ? "application/merge-patch+json" : "application/json"),
+        ]
+        let tls = ClientTLS(authorities: plan.credentials + "/ca.crt", advice: "is the ConfigMap kube-root-ca.crt that of this API server?")
+        let connection = try await HTTPSConnection.open(endpoint, tls: tls, answerTimeout: .seconds(5))
+        // A connection that fails closes itself.
+        let answer =
+            switch method {
+            case .get: try await connection.get(path, headers: headers)
+            case .post: try await connection.post(path, headers: headers, body: body)
+            case .patch: try await connection.patch(path, headers: headers, body: body)
+            }
+        await connection.close()
+        if (200..<300).contains(answer.status) { return answer.body }
+        if answer.status == status { return nil }
+        let said = try? JSONDecoder().decode(Status.self, from: answer.body.withUnsafeBytes { Data($0) })
+        throw ClientFailure("Kubernetes refuses to \(method.rawValue) \(path) with status \(answer.status)" + (said.map { ": \($0.message)" } ?? ""))
+    }
+}

@@ -1,0 +1,23 @@
+/// What nodes read of their StatefulSet.
+struct StatefulSet: Decodable, Sendable {
+    struct Metadata: Decodable, Sendable { let annotations: [String: String]? }
+    struct Template: Decodable, Sendable { let metadata: Metadata }
+
+    struct Spec: Decodable, Sendable {
+        let replicas: Int
+        let template: Template
+    }
+
+    let metadata: Metadata
+    let spec: Spec
+
+    /// How many nodes the cluster shall have. Nil unless the chart has set `replicas`: `kubectl scale` stops pods, and removes no node.
+    var nodeCount: Int? { spec.replicas > 0 && metadata.annotations?["conclave/nodes"] == "\(spec.replicas)" ? spec.replicas : nil }
+
+    /// The ``ChartPlan`` that new pods get.
+    var planText: String? { spec.template.metadata.annotations?["conclave/plan"] }
+}
+
+extension KubernetesClient {
+    func statefulSet() async throws -> StatefulSet { try await read(StatefulSet.self, .statefulSet, plan.name) }
+}

@@ -1,0 +1,33 @@
+internal import AWSClient
+internal import ArgumentParser
+internal import CommandLine
+internal import Encodings
+internal import NIOCore
+internal import TLS
+
+/// How the bootstrap job and the test call the cluster.
+struct ClusterOptions: ParsableArguments {
+    @Option(help: "The URL of the nodes.")
+    var endpointURL: String
+
+    @Option(help: "The cluster's region.")
+    var region: String
+
+    @Option(help: "File with the CA of the nodes' certificate. (default: the cluster's own)")
+    var caFile: String?
+
+    /// - Parameter authority: The certificate of the cluster's own CA.
+    func connect<Value>(authority: String?, _ body: (HTTPSConnection) async throws -> Value) async throws -> Value {
+        let endpoint = try Given(text: endpointURL, origin: "--endpoint-url").read(APIEndpoint.read)
+        let context = try TLSContext.apiClient(trusting: try caFile.map { try TextFile.readPEM($0) } ?? authority)
+        let connection = try await HTTPSConnection.open(endpoint, dialing: endpoint.address.host, context: context, answerTimeout: .seconds(20))
+        do {
+            let value = try await body(connection)
+            await connection.close()
+            return value
+        } catch {
+            await connection.close()
+            throw error
+        }
+    }
+}

@@ -1,0 +1,60 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Glibc
+internal import Operator
+
+/// `conclave kubernetes report`: a pod's first init container. See ``ReleaseRecord``.
+///
+/// It is a container of its own because the kubelet refreshes a pod's mounts when a container ends. Otherwise the next one would wait a minute for
+/// the job's Secrets.
+struct ReportCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "report", abstract: "Report an empty volume, and wait until the pod can found a cluster or join one.",
+        discussion: "Example:\n  conclave kubernetes report")
+
+    func run() async throws {
+        let plan = try ChartPlan.required()
+        // A node that has its data starts without the API server.
+        guard PodVolume(try DataDirectory(flag: nil)).isEmpty else { return }
+        let (kubernetes, ordinal) = (KubernetesClient(plan: plan), try plan.ownOrdinal())
+        InstallWait.endAtSignal()
+        try await InstallWait.until {
+            let record = try await kubernetes.record()
+            if record.authority != nil || (ordinal == 0 && record.allowsFounding) { return }
+            if !record.isEmpty(ordinal) { try await kubernetes.change(record.notingEmpty(ordinal)) }
+            throw InstallWait.NotYet("this volume is empty, and no cluster answers yet; the log of the bootstrap job says more")
+        }
+    }
+}
+
+/// `conclave kubernetes prepare`: a pod's second init container.
+struct PrepareCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "prepare", abstract: "Found the cluster if the bootstrap job allows it, or else wait for the files that a join needs.",
+        discussion: "Example:\n  conclave kubernetes prepare -- operator init --region us-east-1")
+
+    @Argument(parsing: .postTerminator, help: "The command that makes the first node.")
+    var command: [String] = []
+
+    func run() async throws {
+        let plan = try ChartPlan.required()
+        let volume = PodVolume(try DataDirectory(flag: nil))
+        guard volume.isEmpty else { return }
+        let (kubernetes, ordinal) = (KubernetesClient(plan: plan), try plan.ownOrdinal())
+        InstallWait.endAtSignal()
+        let founds = try await InstallWait.until {
+            try Self.checkIsMounted("seal-key-file")
+            if ordinal == 0, try await kubernetes.record().allowsFounding { return true }
+            try Self.checkIsMounted("join-authority-file")
+            return false
+        }
+        guard founds else { return FileHandles.print("A cluster exists, so this pod joins it.\n") }
+        try await volume.makeNode(by: command)
+        FileHandles.print("This pod has the first node of the cluster.\n")
+    }
+
+    private static func checkIsMounted(_ setting: String) throws {
+        guard let file = Variables.text(Variables.name(of: setting)), access(file, F_OK) != 0 else { return }
+        throw InstallWait.NotYet("'\(file)' is not mounted yet; the log of the bootstrap job says more")
+    }
+}

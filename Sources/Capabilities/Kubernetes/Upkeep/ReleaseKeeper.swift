@@ -1,0 +1,84 @@
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import FoundationEssentials
+internal import Keyring
+internal import Logging
+internal import Node
+internal import Operator
+internal import Raft
+internal import State
+
+/// The leader keeps the cluster and its Helm release in line: it publishes the CA, removes surplus nodes, and runs the plan's steps.
+struct ReleaseKeeper: LeaderTask {
+    private static let interval = Swift.Duration.seconds(3)
+
+    let node: NodeContext
+    let kubernetes: KubernetesClient
+    let failures: UpkeepFailures
+
+    private var plan: ChartPlan { kubernetes.plan }
+
+    func run(with state: StateHandle) async {
+        repeat { await failures.attempt("Kubernetes API", turn) } while (try? await Task.sleep(for: Self.interval)) != nil
+        failures.forget()
+    }
+
+    private func turn() async throws {
+        let (set, record) = (try await kubernetes.statefulSet(), try await kubernetes.record())
+        await failures.attempt("replicas") { if let count = set.nodeCount { try await shrink(to: count) } }
+        // During a rolling update this pod may have the earlier plan.
+        for step in plan.steps where set.planText == plan.text && !Task.isCancelled {
+            await failures.attempt(step.name) { try await apply(step, lastDigest: record.digest(ofStep: step.name)) }
+        }
+        // Last, so that pods which wait for the certificate find the cluster ready for them.
+        guard let authority = try node.store.clusterRecord()?.trustedPEM, record.publishing(authority) != nil else { return }
+        try await changeRecord { $0.publishing(authority) }
+    }
+
+    private func shrink(to count: Int) async throws {
+        while !Task.isCancelled {
+            let ordinals = try node.store.nodes().filter { $0.state == .active }.map { ($0.id.raw, plan.ordinal(ofHost: $0.peerAddress.host)) }
+            guard ordinals.contains(where: { ($1 ?? 0) >= count }) else { return }
+            let status = try await node.status()
+            let serving = Set(status.nodes.filter { $0.voter && $0.role != "unreachable" }.map(\.id))
+            let members = ordinals.map { Shrinking.Member(id: $0, ordinal: $1, isServing: serving.contains($0)) }
+            // The count was read before the members, and a pod of a higher count may have joined in between.
+            guard try await kubernetes.statefulSet().nodeCount == count,
+                let next = try Shrinking.next(of: members, nodeCount: count, leader: status.node)
+            else { return }
+            node.logger.notice("removing a node, as the chart asks for fewer", metadata: ["node": "\(next)", "replicas": "\(count)"])
+            try await OwnCommand.run(["cluster", "remove", "--node=\(next)"])
+            if next == status.node { return }
+        }
+    }
+
+    /// A step runs once for each change of its commands, so what an operator changes by hand stays until then.
+    private func apply(_ step: ChartPlan.Step, lastDigest: String?) async throws {
+        let digest = step.reverts == true ? nil : try digest(of: step)
+        guard digest != lastDigest else { return }
+        // A restored or reinstalled cluster has its seal already.
+        if try step.seal.map(node.sealNames().contains) != true {
+            for command in step.commands {
+                try await OwnCommand.run(try command.map { $0 == ChartPlan.Step.issuerArgument ? try kubernetes.issuer() : $0 })
+            }
+        }
+        node.logger.notice("applied the chart's values", metadata: ["part": "\(step.name)"])
+        try await changeRecord { $0.noting(step: step.name, digest: digest) }
+    }
+
+    private func digest(of step: ChartPlan.Step) throws -> String {
+        var hasher = SHA256Hasher()
+        hasher.update(JSONText.bytes([[node.store.keyring.clusterID]] + step.commands).span.bytes)
+        for file in step.files ?? [] { hasher.update(try PrivateFile.read(file).bytes) }
+        return hasher.finalize().hex
+    }
+
+    private func changeRecord(_ patch: (ReleaseRecord) -> ReleaseRecord?) async throws {
+        while let change = patch(try await kubernetes.record()), try await !kubernetes.change(change) {}
+    }
+}
+
+extension NodeContext {
+    func sealNames() throws -> [String] { try SealedKeyring(path: directory.keyringFile).labels.map(\.name) }
+}
