@@ -8,8 +8,8 @@ internal import Threads
 /// Applies committed entries to the state, in order, on a thread of its own that is the only writer of LMDB.
 ///
 /// Each entry is answered as soon as it has been applied inside the open write transaction. The transaction is committed at the
-/// thread's own pace: when a reader waits for it, when the queue runs dry, or when it has grown large. Durability is the log's: after
-/// a crash the log is replayed from the last commit that survived.
+/// thread's own pace: when a reader waits for it, when the queue runs dry, or when it has grown large or old. Durability is the
+/// log's: after a crash the log is replayed from the last commit that survived.
 ///
 /// Safe from any thread.
 package final class Applier: Sendable {

@@ -4,13 +4,17 @@ internal import Requests
 
 /// What the apply thread does; its state is never seen by another.
 struct ApplyLoop: ~Copyable {
-    /// Largest transaction, in entries and in bytes of entries: nothing is answered while it is committed.
-    private static let entriesPerCommitMax = 512
+    /// Largest transaction, in entries and in bytes of entries. The entries of a transaction share the pages that they change, but nothing is
+    /// answered while it is committed.
+    private static let entriesPerCommitMax = 2_048
     private static let bytesPerCommitMax = 8 << 20
+    /// Oldest transaction. Findings and metrics do not ask for a commit, so they lag by up to this much.
+    private static let transactionAgeMax = Duration.seconds(1)
     /// How many entries are applied before others are told, if nobody waits for the end of the batch. Each time wakes a thread.
     private static let entriesPerAnnouncement = 32
-    /// How long an idle thread waits for more before it commits, in milliseconds.
-    private static let idleMilliseconds = 20
+    /// How long an idle thread waits for more before it commits, in milliseconds. Each entry of the transaction adds one: a pause in a stream of
+    /// writes is more likely a slow sync than their end.
+    private static let idleMilliseconds = (min: 20, max: 200)
     /// How long to wait before a commit that met a full disk is tried again, in milliseconds.
     private static let retryMilliseconds = 100
 
@@ -27,9 +31,11 @@ struct ApplyLoop: ~Copyable {
     private var sinceAnnounced = 0
     /// Taken from the queue, not applied yet.
     private var waiting: ArraySlice<Applier.Work> = []
-    /// Applied since the last commit; applied again if the commit fails.
+    /// Applied since the last commit; applied again if the commit fails. Until then they stay sealed, which shares their memory with the log.
     private var uncommitted: [Applier.Entry] = []
     private var uncommittedByteCount = 0
+    /// When the first of them was applied.
+    private var uncommittedSince = ContinuousClock.now
     /// Whether others wait for what is not committed to be on the disk, and no later commit may come to put it there.
     private var wantsSync = false
     /// Of the entry that is being applied.
@@ -47,7 +53,8 @@ struct ApplyLoop: ~Copyable {
 
     mutating func run() throws {
         while !isAbandoned {
-            let (works, isClosed) = owner.take(waiting: uncommitted.isEmpty ? nil : Self.idleMilliseconds)
+            let patience = min(Self.idleMilliseconds.min + uncommitted.count, Self.idleMilliseconds.max)
+            let (works, isClosed) = owner.take(waiting: uncommitted.isEmpty ? nil : patience)
             waiting = works[...]
             while !isAbandoned, let work = waiting.popFirst() {
                 switch work {
@@ -61,7 +68,7 @@ struct ApplyLoop: ~Copyable {
                 }
                 if uncommitted.count >= Self.entriesPerCommitMax || uncommittedByteCount >= Self.bytesPerCommitMax { try commit() }
             }
-            if works.isEmpty || owner.isCommitWanted { try commit() }
+            if works.isEmpty || owner.isCommitWanted || .now - uncommittedSince >= Self.transactionAgeMax { try commit() }
             if isClosed && works.isEmpty { return }
         }
         // An image among them is installed at the next start.
@@ -72,7 +79,7 @@ struct ApplyLoop: ~Copyable {
         // Covered by an image that was installed meanwhile.
         guard sealed.index > owner.appliedIndex else { return }
         let entry = try opened(sealed)
-        let effects = keep(entry)
+        let effects = keep(sealed, opened: entry)
         completion = entry.completion
         if effects.commit == .behindReads {
             // Reads of single resources go on meanwhile. Whoever must see everything waits for the next commit, which comes behind the work.
@@ -151,12 +158,13 @@ struct ApplyLoop: ~Copyable {
 
     /// - Returns: The effects of the entry's command.
     @discardableResult
-    private mutating func keep(_ entry: Applier.Entry) -> CommandEffects {
+    private mutating func keep(_ entry: Applier.Entry, opened: Applier.Entry) -> CommandEffects {
         var durable = entry
         durable.completion = nil
+        if uncommitted.isEmpty { uncommittedSince = .now }
         uncommitted.append(durable)
         uncommittedByteCount += entry.byteCount
-        guard case .mutation(let mutation) = entry.content else { return .none }
+        guard case .mutation(let mutation) = opened.content else { return .none }
         let effects = mutation.command.value.effects(in: schema)
         if effects.commit == .withSync { wantsSync = true }
         return effects
@@ -166,7 +174,7 @@ struct ApplyLoop: ~Copyable {
     private mutating func keepUnanswered(_ works: ArraySlice<Applier.Work>) throws {
         answer(.failure(.outcomeUnknown))
         for case .entry(let entry) in works where entry.index > owner.appliedIndex {
-            keep(try opened(entry))
+            keep(entry, opened: try opened(entry))
             entry.completion?(.failure(.outcomeUnknown))
         }
     }
@@ -207,6 +215,7 @@ struct ApplyLoop: ~Copyable {
 
     private mutating func applyAgain() throws -> [(mutation: Mutation, outcome: Outcome)] {
         var outcomes: [(Mutation, Outcome)] = []
+        for place in uncommitted.indices { uncommitted[place] = try opened(uncommitted[place]) }
         var open = try stateMachine.environment.beginWrite()
         deferred = DeferredDebts()
         for entry in uncommitted {

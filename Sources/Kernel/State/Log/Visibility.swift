@@ -2,18 +2,20 @@ internal import Synchronization
 
 /// Which resources have changes that were answered but are not yet in a committed transaction, where readers would miss them.
 ///
-/// Safe from any thread. While everything is committed a reader pays one atomic load; otherwise it takes the lock.
+/// Safe from any thread. A reader takes the lock only if its resource, or another one in the same slot, has such a change.
 final class Visibility: Sendable {
     typealias Waiter = @Sendable () -> Void
 
     /// While somebody watches, changes are committed at least this often.
     private static let watchInterval = Duration.milliseconds(50)
 
+    /// A power of two, and several times the entries of the largest transaction.
+    private static let slotCount = 16_384
+
     private struct State {
-        /// Position of the newest answered change of each resource since the last commit.
-        var touched: [ResourceKey: UInt64] = [:]
+        /// Hashes of the resources that have changed since the last commit. A collision costs a reader a needless wait.
+        var touched: Set<Int> = []
         var appliedIndex: UInt64 = 0
-        var visibleIndex: UInt64 = 0
         var waiters: [Waiting] = []
         /// Who waits for the next commit, whatever it brings, by the number of the watch.
         var watchers: [UInt64: Waiter] = [:]
@@ -31,11 +33,19 @@ final class Visibility: Sendable {
     }
 
     private let state: Mutex<State>
+    // These are written under the lock, and read without it.
     private let isBehind = Atomic<Bool>(false)
+    private let visibleIndexStorage: Atomic<UInt64>
+    /// By hash, the position of the newest change of any resource in the slot. Unsafe only as a pointer: it never changes, and leads to atomics.
+    nonisolated(unsafe) private let slots = UnsafeMutablePointer<Atomic<UInt64>>.allocate(capacity: Visibility.slotCount)
 
     init(visibleIndex: UInt64) {
-        state = Mutex(State(appliedIndex: visibleIndex, visibleIndex: visibleIndex))
+        state = Mutex(State(appliedIndex: visibleIndex))
+        visibleIndexStorage = Atomic(visibleIndex)
+        for slot in 0..<Self.slotCount { (slots + slot).initialize(to: Atomic(0)) }
     }
+
+    deinit { slots.deinitialize(count: Self.slotCount).deallocate() }
 
     /// The mutation at `index` has been applied and is about to be answered.
     ///
@@ -43,17 +53,23 @@ final class Visibility: Sendable {
     func applied(_ index: UInt64, touching resource: ResourceKey?, _ others: [ResourceKey] = []) {
         state.withLock {
             $0.appliedIndex = index
-            if let resource { $0.touched[resource] = index }
-            for resource in others { $0.touched[resource] = index }
+            if let resource { touch(resource, in: &$0) }
+            for resource in others { touch(resource, in: &$0) }
             isBehind.store(true, ordering: .sequentiallyConsistent)
         }
+    }
+
+    private func touch(_ resource: ResourceKey, in state: inout State) {
+        let hash = resource.hashValue
+        state.touched.insert(hash)
+        slots[hash & (Self.slotCount - 1)].store(state.appliedIndex, ordering: .sequentiallyConsistent)
     }
 
     /// Everything applied so far is in a committed transaction now.
     func committed() {
         let ready = state.withLock { state in
-            state.visibleIndex = state.appliedIndex
-            state.touched.removeAll(keepingCapacity: state.touched.count < 1_024)
+            visibleIndexStorage.store(state.appliedIndex, ordering: .sequentiallyConsistent)
+            state.touched.removeAll(keepingCapacity: state.touched.count < Self.slotCount)
             isBehind.store(false, ordering: .sequentiallyConsistent)
             state.isStalled = false
             if !state.watchers.isEmpty { state.watchersWokenAt = .now }
@@ -74,7 +90,7 @@ final class Visibility: Sendable {
     }
 
     /// Position up to which readers see everything.
-    var visibleIndex: UInt64 { state.withLock(\.visibleIndex) }
+    var visibleIndex: UInt64 { visibleIndexStorage.load(ordering: .sequentiallyConsistent) }
 
     /// Whether a reader waits for a commit, or a watcher has waited long enough.
     var isCommitWanted: Bool {
@@ -88,7 +104,7 @@ final class Visibility: Sendable {
     /// - Returns: The number of the watch; nil, and nothing is kept, if readers see more than `index` already.
     func watch(beyond index: UInt64, _ watcher: @escaping Waiter) -> UInt64? {
         state.withLock { state in
-            guard state.visibleIndex <= index else { return nil }
+            guard visibleIndex <= index else { return nil }
             defer { state.nextWatch += 1 }
             state.watchers[state.nextWatch] = watcher
             return state.nextWatch
@@ -100,7 +116,9 @@ final class Visibility: Sendable {
     /// Whether a transaction that starts now shows every answered change of `resource`; of everything, if `nil`.
     func isVisible(_ resource: ResourceKey?) -> Bool {
         guard isBehind.load(ordering: .sequentiallyConsistent) else { return true }
-        return state.withLock { Self.awaitedIndex(of: resource, in: $0) == nil }
+        let hash = resource?.hashValue
+        if let hash, slots[hash & (Self.slotCount - 1)].load(ordering: .sequentiallyConsistent) <= visibleIndex { return true }
+        return state.withLock { !isPending(hash, in: $0) }
     }
 
     enum Wait { case notNeeded, begun, stalled }
@@ -110,7 +128,7 @@ final class Visibility: Sendable {
     /// - Parameter onStall: Called in its place if the disk fills up meanwhile; when it is full already, neither is kept.
     func wait(for resource: ResourceKey?, _ waiter: @escaping Waiter, onStall: Waiter? = nil) -> Wait {
         state.withLock { state in
-            guard Self.awaitedIndex(of: resource, in: state) != nil else { return .notNeeded }
+            guard isPending(resource?.hashValue, in: state) else { return .notNeeded }
             guard !state.isStalled || onStall == nil else { return .stalled }
             state.waiters.append(Waiting(waiter: waiter, onStall: onStall))
             return .begun
@@ -120,15 +138,16 @@ final class Visibility: Sendable {
     /// The same if the entry at `index` is not visible yet.
     func wait(through index: UInt64, _ waiter: @escaping Waiter, onStall: @escaping Waiter) -> Wait {
         state.withLock { state in
-            guard state.visibleIndex < index else { return .notNeeded }
+            guard visibleIndex < index else { return .notNeeded }
             guard !state.isStalled else { return .stalled }
             state.waiters.append(Waiting(waiter: waiter, onStall: onStall))
             return .begun
         }
     }
 
-    private static func awaitedIndex(of resource: ResourceKey?, in state: State) -> UInt64? {
-        if let resource { return state.touched[resource] }
-        return state.appliedIndex > state.visibleIndex ? state.appliedIndex : nil
+    /// - Parameter hash: Of a resource; nil for any change.
+    private func isPending(_ hash: Int?, in state: State) -> Bool {
+        if let hash { return state.touched.contains(hash) }
+        return state.appliedIndex > visibleIndex
     }
 }
