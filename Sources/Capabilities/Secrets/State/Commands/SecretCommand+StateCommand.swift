@@ -46,7 +46,9 @@ extension SecretCommand: StateCommand {
     }
 
     package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
-        try transition.protection(ofSecret: secret, in: txn)
+        // The most frequent command checks the permit itself, by the record that it opens in any case.
+        if case .putSecretValue = self { return nil }
+        return try transition.protection(ofSecret: secret, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }

@@ -16,9 +16,14 @@ extension Transition {
     /// The same; nil if it is not there.
     mutating func changeable(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
         guard var record = try find(reference, in: txn) else { return nil }
+        try prepareChange(of: &record, in: txn)
+        return record
+    }
+
+    /// - Throws: The refusal of a ``SecretFollower``.
+    mutating func prepareChange(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
         try attachAnnexes(to: &record, in: txn)
         for follower in store.secretFollowers { try follower.checkChange(of: record, in: self, txn) }
-        return record
     }
 
     /// For a record that is going to be changed and stored.

@@ -46,7 +46,15 @@ extension Transition {
     }
 
     mutating func putSecretValue(_ command: PutSecretValue, in txn: inout WriteTransaction) throws -> Outcome {
-        let record = try live(command.secret, with: command.version.id, in: txn)
+        guard var record = try find(command.secret.name, in: txn) else { throw StoreFailure.secretNotFound }
+        // Before every other refusal, as for the commands whose permit the kernel checks.
+        if let known = mutation.permit?.protection, try store.protection(of: record, in: txn).fingerprint != known {
+            throw StoreFailure.accessChanged
+        }
+        guard record.suffix == command.secret.suffix else { throw StoreFailure.secretNotFound }
+        try prepareChange(of: &record, in: txn)
+        guard record.deletion == nil else { throw StoreFailure.secretMarkedForDeletion }
+        try store.load(command.version.id, into: &record, in: txn)
         if let made = try record.version(madeBy: command.version, in: store.scope) { return .version(arn(record), made.id, stages: made.labels) }
         return try write(command.version, stages: command.stages, to: record, in: &txn)
     }
