@@ -34,8 +34,8 @@ WARNING = "environment variables that are no settings are ignored"
 
 
 def test_the_file_of_the_package_explains_every_setting(own_node, tmp_path):
-    lines = re.findall(r"^#?([a-z-]+): (.+)$", (REPOSITORY / "Deploy" / "conclave.yaml").read_text(), flags=re.M)
-    offered = re.findall(r"^  --([a-z-]+)(?:, --[a-z-]+)? <", conclave("serve", "--help").stdout, flags=re.M)
+    lines = re.findall(r"^#?([a-z0-9-]+): (.+)$", (REPOSITORY / "Deploy" / "conclave.yaml").read_text(), flags=re.M)
+    offered = re.findall(r"^  --([a-z0-9-]+)(?:, --[a-z-]+)? <", conclave("serve", "--help").stdout, flags=re.M)
     assert sorted(name for name, _ in lines) == sorted(set(offered) - {"config"})
     # What it shows can be taken as it is, but for the files.
     file = tmp_path / "conclave.yaml"

@@ -1,0 +1,289 @@
+"""Servers that speak S3, and a gate in front of them that has TLS and makes bad weather."""
+from __future__ import annotations
+
+import base64
+import http.client
+import json
+import secrets
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+from functools import partial
+from http.server import BaseHTTPRequestHandler, SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any, Callable, Optional
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+from botocore.auth import S3SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.config import Config
+from botocore.credentials import Credentials
+from botocore.exceptions import BotoCoreError, ClientError
+
+from harness.sessions import new_client
+from support.certificates import Authority
+from support.identity_provider import IdentityProvider
+from support.node import plain_environment
+from support.programs import conda
+from support.waiting import wait_for
+
+REGION = "us-east-1"
+KEY_ID = "AKIATESTSTORE2345678"
+ROLE = "arn:aws:iam::123456789012:role/backups"
+
+
+def free_ports(count: int, host: str) -> list[int]:
+    with ExitStack() as stack:
+        return [stack.enter_context(socket.create_server((host, 0))).getsockname()[1] for _ in range(count)]
+
+
+class Store:
+    """A server in a process of its own. `client` calls it without TLS, at `port`."""
+
+    checks_signatures: bool
+
+    def __init__(self, folder: Path, host: str = "127.0.0.1") -> None:
+        folder.mkdir(parents=True, exist_ok=True)
+        self.folder, self.host, self.secret = folder, host, secrets.token_urlsafe(30)
+        self.authority = Authority(folder)
+        self.certificate = self.authority.issue("store", hosts=f"IP:{host}")
+        self.provider = IdentityProvider(folder, "issuer.test")
+        self.credentials = folder / "credentials"
+        self.write_credentials(self.secret)
+
+    def write_credentials(self, secret: str) -> None:
+        draft = self.folder / "draft"
+        draft.touch(0o600)
+        draft.write_text(f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {secret}\n")
+        draft.replace(self.credentials)
+
+    def _start(self, command: list[str], port: int) -> None:
+        self.port = port
+        self.client = new_client(
+            "s3", endpoint_url=f"http://{self.host}:{port}", region_name=REGION, aws_access_key_id=KEY_ID, aws_secret_access_key=self.secret,
+            config=Config(retries={"total_max_attempts": 1}, proxies={}, s3={"addressing_style": "path"}))
+        with open(self.folder / "log", "ab") as log:
+            self.process = subprocess.Popen(command, cwd=self.folder, env=plain_environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+        def stores() -> bool:
+            assert self.process.poll() is None, (self.folder / "log").read_text()[-2000:]
+            try:
+                return bool(self.client.put_object(Bucket=self.new_bucket(), Key="probe", Body=b"x" * 4096))
+            except (BotoCoreError, ClientError):
+                return False
+
+        try:
+            wait_for(stores, 120, "the S3 server", every=0.25)
+        except BaseException:
+            self.end()
+            raise
+
+    def end(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def new_bucket(self) -> str:
+        name = f"bucket-{secrets.token_hex(4)}"
+        self.client.create_bucket(Bucket=name)
+        return name
+
+    def keys(self, bucket: str, prefix: str = "") -> list[str]:
+        pages = self.client.get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=prefix)
+        return sorted(entry["Key"] for page in pages for entry in page.get("Contents", []))
+
+    def read(self, bucket: str, key: str) -> bytes:
+        return bytes(self.client.get_object(Bucket=bucket, Key=key)["Body"].read())
+
+    def uploads(self, bucket: str) -> list[str]:
+        """The keys of those that are not finished."""
+        return sorted(upload["Key"] for upload in self.client.list_multipart_uploads(Bucket=bucket).get("Uploads", []))
+
+
+class Moto(Store):
+    checks_signatures = False
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder)
+        [port] = free_ports(1, self.host)
+        self._start([sys.executable, "-m", "moto.server", "-H", self.host, "-p", str(port)], port)
+
+
+SEAWEEDFS_PORTS = ["s3.port.https", *(f"{server}.port{kind}" for server in ("s3", "master", "volume", "filer") for kind in ("", ".grpc"))]
+
+
+def seaweedfs_command(folder: Path, host: str, certificate: Path, key: Path, secret: str, ports: Sequence[int]) -> list[str]:
+    """Writes the server's files; run the command in `folder`. It takes nine ports: S3 with TLS has the first, and without TLS the second.
+    Its one user has `KEY_ID` and `secret`."""
+    weed = conda("seaweedfs=4") / "bin" / "weed"
+    (folder / "data").mkdir(parents=True, exist_ok=True)
+    user = {"name": "tests", "credentials": [{"accessKey": KEY_ID, "secretKey": secret}], "actions": ["Admin", "Read", "Write", "List"]}
+    (folder / "users.json").write_text(json.dumps({"identities": [user]}))
+    options = {
+        **dict(zip(SEAWEEDFS_PORTS, ports)), "ip": host, "dir": "data", "master.telemetry": "false", "master.volumeSizeLimitMB": 1024,
+        "volume.max": 500, "volume.minFreeSpace": "100MiB", "filer.localSocket": "filer.sock", "s3": "true", "s3.localSocket": "s3.sock",
+        "s3.port.iceberg": 0, "s3.config": "users.json", "s3.cert.file": certificate, "s3.key.file": key,
+    }
+    return [str(weed), "server", *(f"-{name}={value}" for name, value in options.items())]
+
+
+class SeaweedFS(Store):
+    """Has TLS of its own at `url`, by `authority.file`. Gives `ROLE` for the tokens of `provider`."""
+
+    checks_signatures = True
+
+    def __init__(self, folder: Path, host: str = "127.0.0.1") -> None:
+        super().__init__(folder, host)
+        ports = free_ports(len(SEAWEEDFS_PORTS), host)
+        command = seaweedfs_command(folder, host, *self.certificate, self.secret, ports)
+        self.url = f"https://{host}:{ports[0]}"
+        (folder / "public").mkdir()
+        (folder / "public" / "keys").write_bytes(self.provider.key_set.read_bytes())
+        self._key_server = ThreadingHTTPServer((host, 0), partial(SimpleHTTPRequestHandler, directory=str(folder / "public")))
+        threading.Thread(target=self._key_server.serve_forever, daemon=True).start()
+        (folder / "roles.json").write_text(json.dumps(self._roles()))
+        self._start([*command, "-s3.iam.config=roles.json"], ports[1])
+
+    def _roles(self) -> dict:
+        def policy(**statement: object) -> dict:
+            return {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **statement}]}
+
+        keys = f"http://{self.host}:{self._key_server.server_address[1]}/keys"
+        trust = policy(Principal={"Federated": "*"}, Action=["sts:AssumeRoleWithWebIdentity"])
+        signing_key = base64.b64encode(secrets.token_bytes(32)).decode()
+        issuer = {"issuer": self.provider.url, "clientId": "sts.amazonaws.com", "jwksUri": keys}
+        return {
+            "sts": {"issuer": "store", "signingKey": signing_key, "tokenDuration": "1h", "maxSessionLength": "12h"},
+            "providers": [{"name": "pods", "type": "oidc", "enabled": True, "config": issuer}],
+            "policies": [{"name": "all", "document": policy(Action=["s3:*"], Resource=["*"])}],
+            "roles": [{"roleName": "backups", "roleArn": ROLE, "attachedPolicies": ["all"], "trustPolicy": trust}],
+        }
+
+    def end(self) -> None:
+        super().end()
+        self._key_server.shutdown()
+        self._key_server.server_close()
+
+
+# For a fixture: moto in every run, and SeaweedFS with --real.
+STORES = [pytest.param(Moto, id="moto"), pytest.param(SeaweedFS, id="seaweedfs", marks=pytest.mark.real)]
+
+
+@dataclass
+class Reply:
+    status: int
+    headers: dict[str, str]
+    body: bytes
+
+
+def error(status: int, code: str) -> Reply:
+    return Reply(status, {}, f"<Error><Code>{code}</Code><Message>The test says so.</Message></Error>".encode())
+
+
+@dataclass
+class Request:
+    method: str
+    target: str
+    headers: dict[str, str]
+    body: bytes
+    store: Store
+
+    @property
+    def query(self) -> dict[str, str]:
+        return {name: values[0] for name, values in parse_qs(urlsplit(self.target).query, keep_blank_values=True).items()}
+
+    @property
+    def operation(self) -> str:
+        marks = [name for name in ("uploads", "uploadId", "list-type") if name in self.query]
+        return {
+            "POST uploads": "CreateMultipartUpload", "PUT uploadId": "UploadPart", "POST uploadId": "CompleteMultipartUpload",
+            "DELETE uploadId": "AbortMultipartUpload", "GET uploads": "ListMultipartUploads", "GET list-type": "ListObjectsV2",
+            "GET": "GetObject", "PUT": "PutObject", "DELETE": "DeleteObject", "POST": "STS",
+        }[" ".join([self.method, *marks])]
+
+    def forward(self) -> Reply:
+        """What the store says. For one that checks no signatures, botocore checks those of the key."""
+        if not self.store.checks_signatures and KEY_ID in self.headers.get("authorization", "") and not self._is_signed():
+            return error(403, "SignatureDoesNotMatch")
+        connection = http.client.HTTPConnection(self.store.host, self.store.port, timeout=120)
+        try:
+            connection.request(self.method, self.target, self.body, self.headers)
+            answer = connection.getresponse()
+            return Reply(answer.status, {name.lower(): value for name, value in answer.getheaders()}, answer.read())
+        finally:
+            connection.close()
+
+    def _is_signed(self) -> bool:
+        given = dict(part.split("=") for part in self.headers["authorization"].replace(",", "").split()[1:])
+        headers = {name: self.headers[name] for name in given["SignedHeaders"].split(";")}
+        request = AWSRequest(self.method, f"https://{self.headers['host']}{self.target}", headers, self.body)
+        request.context["timestamp"] = self.headers["x-amz-date"]
+        signer = S3SigV4Auth(Credentials(KEY_ID, self.store.secret), "s3", REGION)
+        is_of_body = signer.payload(request) == self.headers["x-amz-content-sha256"]
+        return is_of_body and bool(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request) == given["Signature"])
+
+
+# Gives the reply to a request; None cuts the connection.
+Weather = Callable[[Request], Optional[Reply]]
+
+
+class Gate(ThreadingHTTPServer):
+    """The store with TLS, at `url`. Every request goes through `weather`, and is noted in `seen` without its body."""
+
+    def __init__(self, store: Store) -> None:
+        super().__init__((store.host, 0), _Passage)
+        self.store, self.url = store, f"https://{store.host}:{self.server_address[1]}"
+        self.weather: Weather = Request.forward
+        self.seen: list[Request] = []
+        self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self._context.load_cert_chain(*store.certificate)
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    @property
+    def place(self) -> list[str]:
+        """The flags that lead here."""
+        return ["--s3-endpoint-url", self.url, "--s3-ca-file", str(self.store.authority.file)]
+
+    @property
+    def flags(self) -> list[str]:
+        return [*self.place, "--s3-credentials-file", str(self.store.credentials)]
+
+    def finish_request(self, request: Any, address: Any) -> None:
+        try:
+            with self._context.wrap_socket(request, server_side=True) as connection:
+                super().finish_request(connection, address)
+        except OSError:
+            # Clients are killed, or do not trust the certificate.
+            pass
+
+    def end(self) -> None:
+        self.shutdown()
+        self.server_close()
+
+
+class _Passage(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: Gate
+
+    def _pass(self) -> None:
+        headers = {name.lower(): value for name, value in self.headers.items()}
+        body = self.rfile.read(int(headers.get("content-length", 0)))
+        self.server.seen.append(Request(self.command, self.path, headers, b"", self.server.store))
+        reply = self.server.weather(Request(self.command, self.path, headers, body, self.server.store))
+        if reply is None:
+            self.close_connection = True
+            return
+        self.send_response_only(reply.status)
+        for name, value in {**reply.headers, "content-length": str(len(reply.body))}.items():
+            if name not in ("connection", "transfer-encoding"):
+                self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(reply.body)
+
+    do_GET = do_PUT = do_POST = do_DELETE = _pass

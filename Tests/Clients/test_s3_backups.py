@@ -1,0 +1,512 @@
+"""Scheduled snapshots and the audit archive in S3, the commands that take an s3:// address, and a store that misbehaves."""
+from __future__ import annotations
+
+import gzip
+import json
+import os
+import shutil
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any, Callable
+
+import pytest
+
+from support.audit import records
+from support.cluster import Cluster
+from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
+from support.marks import LONG
+from support.node import MARKER, Node, new_token, new_value
+from support.operator import conclave, refusal
+from support.s3 import KEY_ID, ROLE, STORES, Gate, Reply, Request, SeaweedFS, Store, Weather, error
+from support.waiting import wait_for
+from test_backups import drill, schedule
+
+pytestmark = pytest.mark.about("backups", "audit")
+
+# S3 signs such characters otherwise than other services do.
+PREFIX = "env=prod/a b+ü&"
+PART_BYTES = 8 << 20
+KEPT = 2
+
+
+@pytest.fixture(scope="module", params=STORES)
+def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
+    made = request.param(tmp_path_factory.mktemp("store"))
+    yield made
+    made.end()
+    shutil.rmtree(made.folder / "data", ignore_errors=True)
+
+
+@pytest.fixture
+def gate(store: Store) -> Iterator[Gate]:
+    made = Gate(store)
+    yield made
+    made.end()
+
+
+def snapshot(*arguments: object, **environment: str) -> Any:
+    """What `conclave operator snapshot` prints."""
+    done = conclave("operator", "snapshot", *arguments, "--format", "json", **environment)
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+def on(operation: str, weather: Weather) -> Weather:
+    return lambda request: weather(request) if request.operation == operation else request.forward()
+
+
+def is_transfer(request: Request) -> bool:
+    """Not the look of a node for the first byte."""
+    return request.operation == "GetObject" and request.headers["range"] != "bytes=0-0"
+
+
+class Saver:
+    """A node whose snapshots take two parts. It saves only when a test says so."""
+
+    def __init__(self, store: Store, folder: Path) -> None:
+        self.store, self.gate, self.bucket = store, Gate(store), store.new_bucket()
+        self.url, self.value = f"s3://{self.bucket}/{PREFIX}", new_value()
+        self.node = Node(folder, options=[*WATCHED, "--snapshot-url", f"{self.url}/", *self.gate.flags])
+
+    def begin(self) -> None:
+        self.node.init()
+        client = self.node.start().client()
+        client.create_secret(Name="app/db", SecretString=self.value)
+        for number in range(130):
+            client.create_secret(Name=f"large/{number}", SecretBinary=os.urandom(65_536))
+        self.save()
+
+    def fail(self, weather: Weather) -> str:
+        """Saves until that fails, and says why. The schedule then rests."""
+        self.gate.weather = weather
+        schedule(self.node, "--every", "1s", "--keep", KEPT)
+        return str(wait_for(lambda: schedule(self.node).get("save_failure"), 90, "a failure", every=0.1))
+
+    def calm(self) -> None:
+        self.gate.weather = Request.forward
+        self.store.write_credentials(self.store.secret)
+        schedule(self.node, "--every", "1d")
+
+    def save(self, weather: Weather = Request.forward) -> str:
+        """Exactly one snapshot: the store refuses the next. Gives its name."""
+        before, keys = self.names(), set()
+
+        def once(request: Request) -> Reply | None:
+            if request.operation == "CreateMultipartUpload":
+                keys.add(request.target)
+                if len(keys) > 1:
+                    return error(403, "OneIsEnough")
+            return weather(request)
+
+        assert "OneIsEnough" in self.fail(once)
+        self.calm()
+        [new] = set(self.names()) - set(before)
+        return new
+
+    def names(self) -> list[str]:
+        """Of its snapshots in the store, oldest first."""
+        return [key.removeprefix(f"{PREFIX}/") for key in self.store.keys(self.bucket, f"{PREFIX}/conclave-") if key.endswith("Z.snapshot")]
+
+    def listed(self) -> list[str]:
+        return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.gate.flags)["snapshots"])]
+
+
+@pytest.fixture(scope="module")
+def shared_saver(store: Store, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Saver]:
+    made = Saver(store, tmp_path_factory.mktemp("saver"))
+    try:
+        made.begin()
+        yield made
+    finally:
+        made.node.end()
+        made.gate.end()
+    assert store.secret not in made.node.log.read_text()
+
+
+@pytest.fixture
+def saver(shared_saver: Saver) -> Iterator[Saver]:
+    yield shared_saver
+    shared_saver.calm()
+    assert not list((shared_saver.node.data / "snapshots").iterdir()), "a snapshot on its way was left on the node's disk"
+
+
+# ---------------------------------------------------------------- the usual case
+
+
+def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Saver) -> None:
+    store, first = saver.store, saver.names()[0]
+    foreign = [f"{PREFIX}/notes.txt", f"{PREFIX}/{first}.bak", f"{PREFIX}/below/{first}", f"{PREFIX}-other/{first}"]
+    for key in foreign:
+        store.client.put_object(Bucket=saver.bucket, Key=key, Body=b"somebody else's")
+    saver.gate.seen.clear()
+    new = [saver.save(), saver.save()]
+    assert saver.names() == saver.listed() == new and set(foreign) < set(store.keys(saver.bucket))
+
+    content = store.read(saver.bucket, f"{PREFIX}/{new[-1]}")
+    assert len(content) > PART_BYTES and MARKER.encode() not in content
+    requests = [request for request in saver.gate.seen if new[-1] in request.target]
+    parts = [request.headers for request in requests if request.operation == "UploadPart"]
+    assert [int(part["content-length"]) for part in parts] == [PART_BYTES, len(content) - PART_BYTES]
+    assert all("content-md5" in part for part in parts), "a bucket with Object Lock demands it"
+    assert len([request for request in requests if is_transfer(request)]) >= 2
+
+    of_node = snapshot("list", "--data-dir", saver.node.data)
+    assert of_node == snapshot("list", saver.url, *saver.gate.flags)
+    assert (of_node["directory"], of_node["snapshots"][0]["bytes"]) == (saver.url, len(content))
+    assert json.loads(drill(saver.node).stdout) == {"file": f"{saver.url}/{new[-1]}", "secrets": 131, "values": 131}
+
+
+def test_a_new_cluster_needs_only_the_store_and_the_seal_key(saver: Saver, tmp_path: Path) -> None:
+    seal_key = shutil.copy(saver.node.data / "seal.key", tmp_path)
+    variables = {
+        "CONCLAVE_S3_ENDPOINT_URL": saver.gate.url, "CONCLAVE_S3_CA_FILE": str(saver.store.authority.file),
+        "AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": saver.store.secret,
+    }
+    assert snapshot("inspect", f"{saver.url}/", "--seal-key-file", seal_key, **variables)["file"] == f"{saver.url}/{saver.names()[-1]}"
+    restored = Node(tmp_path / "restored", options=["--seal-key-file", str(seal_key)])
+    restored.secret_access_key = saver.node.secret_access_key
+    assert snapshot("restore", f"{saver.url}/", "--data-dir", restored.data, "--seal-key-file", seal_key, **variables)["secrets"] == 131
+    assert [path.name for path in restored.directory.iterdir()] == ["data"]
+    try:
+        assert restored.start().client().get_secret_value(SecretId="app/db")["SecretString"] == saver.value
+    finally:
+        restored.end()
+
+
+def test_one_secret_comes_back(saver: Saver) -> None:
+    client = saver.node.client()
+    for address in (f"{saver.url}/{saver.names()[0]}", f"{saver.url}/"):
+        client.delete_secret(SecretId="app/db", ForceDeleteWithoutRecovery=True)
+        snapshot("restore-secret", "app/db", "--from", address, "--data-dir", saver.node.data, *saver.gate.flags)
+        assert client.get_secret_value(SecretId="app/db")["SecretString"] == saver.value
+
+
+def test_a_web_identity_is_enough(make_node: Callable[..., Node], store: Store, gate: Gate, tmp_path: Path) -> None:
+    bucket, token = store.new_bucket(), tmp_path / "token"
+    token.write_text(store.provider.token())
+    node = make_node(options=["--snapshot-url", f"s3://{bucket}", *gate.place])
+    node.start(environment={"AWS_ROLE_ARN": ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token)})
+    schedule(node, "--every", "1d")
+    wait_for(lambda: "proved_at" in schedule(node), 30, "a snapshot and its drill", every=0.2)
+    node.stop()
+    calls = [request for request in gate.seen if request.operation != "STS"]
+    assert all("x-amz-security-token" in request.headers for request in calls) and len(gate.seen) - len(calls) <= 3 < len(calls)
+
+    listing = ["list", f"s3://{bucket}", *gate.place, "--s3-role-arn", ROLE, "--s3-web-identity-token-file", token]
+    assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket)
+    gate.weather = on("STS", lambda _: error(400, "InvalidIdentityToken"))
+    assert f"STS at {gate.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
+
+
+# ---------------------------------------------------------------- bad weather
+
+
+def cut_second_part(request: Request) -> Reply | None:
+    return None if request.query.get("partNumber") == "2" else request.forward()
+
+
+def alter_downloads(request: Request) -> Reply:
+    reply = request.forward()
+    if is_transfer(request):
+        reply.body = reply.body[:-1] + bytes([reply.body[-1] ^ 1])
+    return reply
+
+
+@pytest.mark.parametrize("weather, reason", [
+    pytest.param(lambda _: None, "no answer from https://", id="away"),
+    pytest.param(cut_second_part, "cannot upload 's3://", id="cut"),
+    pytest.param(on("CompleteMultipartUpload", lambda _: error(200, "InvalidPart")), "InvalidPart", id="error behind status 200"),
+    pytest.param(alter_downloads, "other bytes than it was given", id="altered"),
+])
+def test_a_failed_save_costs_no_snapshot_and_leaves_nothing(saver: Saver, weather: Weather, reason: str) -> None:
+    before = saver.names()
+    assert reason in saver.fail(weather)
+    saver.calm()
+    assert saver.names() == saver.listed() == before and not saver.store.uploads(saver.bucket)
+
+
+def test_a_refused_key_is_a_finding_until_the_file_is_right(saver: Saver) -> None:
+    saver.store.write_credentials("wrong")
+    saver.fail(Request.forward)
+    finding = wait_for_finding(saver.node, "backup-failing")
+    assert "SignatureDoesNotMatch" in finding["text"] and "check the credentials" in finding["text"]
+    saver.store.write_credentials(saver.store.secret)
+    saver.save()
+    wait_for_no_finding(saver.node, "backup-failing")
+
+
+def test_hiccups_are_retried(saver: Saver) -> None:
+    met = set()
+
+    def hiccup(request: Request) -> Reply | None:
+        if request.operation in met or request.operation not in ("UploadPart", "CompleteMultipartUpload"):
+            return request.forward()
+        met.add(request.operation)
+        if request.operation == "UploadPart":
+            return error(503, "SlowDown")
+        # The upload is complete, and the node does not learn it.
+        request.forward()
+        return None
+
+    assert saver.save(hiccup) == saver.listed()[-1] and len(met) == 2
+
+
+def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -> None:
+    before, is_killed, foreign = saver.names(), threading.Event(), f"{PREFIX}/conclave-ffffffff-1-20200101T000000Z.snapshot"
+    upload = saver.store.client.create_multipart_upload(Bucket=saver.bucket, Key=foreign)
+
+    def kill(request: Request) -> Reply | None:
+        if request.query.get("partNumber") != "2":
+            return request.forward()
+        saver.node.kill()
+        is_killed.set()
+        return None
+
+    saver.gate.weather = kill
+    schedule(saver.node, "--every", "1s")
+    assert is_killed.wait(60)
+    assert saver.listed() == before and len(saver.store.uploads(saver.bucket)) == 2
+    saver.gate.weather = lambda _: None
+    saver.node.start()
+    wait_for(lambda: "save_failure" in schedule(saver.node), 30, "the schedule to rest", every=0.2)
+    saver.save()
+    assert saver.store.uploads(saver.bucket) == [foreign]
+    saver.store.client.abort_multipart_upload(Bucket=saver.bucket, Key=foreign, UploadId=upload["UploadId"])
+
+
+def test_a_store_that_deletes_nothing_is_a_finding(saver: Saver) -> None:
+    while len(saver.names()) <= KEPT:
+        saver.save(on("DeleteObject", lambda _: error(403, "AccessDenied")))
+    assert "cannot delete 's3://" in wait_for_finding(saver.node, "backup-not-pruned")["text"]
+    saver.save()
+    wait_for_no_finding(saver.node, "backup-not-pruned")
+    assert len(saver.names()) == KEPT
+
+
+def test_a_download_that_fails_leaves_nothing(saver: Saver, tmp_path: Path) -> None:
+    def cut(request: Request) -> Reply | None:
+        return None if request.headers.get("range", "").startswith(f"bytes={PART_BYTES}-") else request.forward()
+
+    restore = ["restore", f"{saver.url}/", "--data-dir", tmp_path / "new", "--seal-key-file", saver.node.data / "seal.key", *saver.gate.flags]
+    for weather, reason in ((cut, "cannot download 's3://"), (alter_downloads, "altered")):
+        saver.gate.weather = weather
+        assert reason in refusal(conclave("operator", "snapshot", *restore))
+        assert not list(tmp_path.iterdir())
+    assert f"'{saver.url}/{saver.names()[-1]}' cannot be restored" in refusal(drill(saver.node))
+
+
+@LONG
+def test_a_store_that_hangs_holds_up_neither_clients_nor_a_stop(saver: Saver) -> None:
+    before, is_asked, is_over = saver.names(), threading.Event(), threading.Event()
+
+    def hang(_: Request) -> None:
+        is_asked.set()
+        is_over.wait(120)
+
+    try:
+        saver.gate.weather = on("UploadPart", hang)
+        schedule(saver.node, "--every", "1s")
+        assert is_asked.wait(60)
+        saver.node.client().put_secret_value(SecretId="large/0", SecretString=new_value())
+        wait_for_finding(saver.node, "backup-overdue")
+        began = time.monotonic()
+        assert saver.node.stop() == 0 and time.monotonic() - began < 10
+        saver.gate.weather = hang
+        saver.node.start()
+        assert "does not answer in time" in wait_for_finding(saver.node, "backup-failing")["text"]
+        wait_for_finding(saver.node, "backup-missing")
+        assert saver.names() == before
+    finally:
+        is_over.set()
+    saver.save()
+    assert not saver.store.uploads(saver.bucket)
+
+
+# ---------------------------------------------------------------- bad input
+
+
+def test_commands_say_what_is_wrong(store: Store, gate: Gate, tmp_path: Path) -> None:
+    bucket, key = store.new_bucket(), tmp_path / "seal.key"
+    key.write_bytes(os.urandom(32))
+    key.chmod(0o600)
+    for cluster in ("aaaaaaaa", "bbbbbbbb"):
+        store.client.put_object(Bucket=bucket, Key=f"two/conclave-{cluster}-1-20260101T000000Z.snapshot", Body=b"no snapshot")
+    restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *gate.flags]
+    for arguments, reason in [
+        (["list", "/mnt/backups", *gate.flags], "is not an address like s3://"),
+        (["list", f"s3://{bucket}/a/../b", *gate.flags], "'..'"),
+        (["list", "s3://no-such-bucket", *gate.flags], "NoSuchBucket"),
+        (["list", f"s3://{bucket}", *gate.place], "no credentials for S3"),
+        (["list", f"s3://{bucket}", "--s3-endpoint-url", gate.url, "--s3-credentials-file", store.credentials], "s3-ca-file"),
+        (["restore", f"s3://{bucket}/two", *restore], "end the address with '/'"),
+        (["restore", f"s3://{bucket}/none/", *restore], "has no scheduled snapshot"),
+        (["restore", f"s3://{bucket}/two/", *restore], "several clusters"),
+        (["restore", f"s3://{bucket}/two/conclave-aaaaaaaa-1-20260101T000000Z.snapshot", *restore], "not a snapshot"),
+        (["save", f"s3://{bucket}/monday", "--data-dir", tmp_path], "only scheduled snapshots go to S3"),
+    ]:
+        assert reason in refusal(conclave("operator", "snapshot", *arguments)), arguments
+    assert list(tmp_path.iterdir()) == [key]
+    for reply, reason in [(Reply(200, {}, b"<html>Sign in</html>"), "does not answer as S3 does"), (error(403, "A\x1b[2J\nB"), "refuses: A")]:
+        gate.weather = lambda _, reply=reply: reply
+        said = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *gate.flags))
+        assert reason in said and "\x1b" not in said
+
+
+def test_settings_that_cannot_work_stop_the_start(gate: Gate, tmp_path: Path) -> None:
+    url = ["--snapshot-url", "s3://bucket"]
+    for options, reason in [
+        ([*url, "--snapshot-directory", tmp_path, *gate.flags], "exclude each other"),
+        (["--snapshot-directory", "s3://bucket"], "give it as snapshot-url"),
+        ([*url, "--s3-endpoint-url", gate.url.replace("https", "http")], "needs https"),
+        ([*url, *gate.place, "--s3-credentials-file", tmp_path / "missing"], "No such file"),
+        (["--audit-archive-url", "s3://bucket", *gate.place, "--s3-web-identity-token-file", tmp_path / "token"], "give s3-role-arn"),
+    ]:
+        assert reason in refusal(conclave("check", "--data-dir", tmp_path, *options)), options
+
+
+# ---------------------------------------------------------------- the audit archive
+
+
+def archived(store: Store, bucket: str) -> list[dict]:
+    return [json.loads(line) for key in store.keys(bucket) for line in gzip.decompress(store.read(bucket, key)).splitlines()]
+
+
+def test_the_archive_gets_every_record_also_those_of_an_outage_and_of_the_last_moment(
+    make_node: Callable[..., Node], store: Store, gate: Gate
+) -> None:
+    bucket = store.new_bucket()
+    gate.weather = lambda _: error(403, "AccessDenied")
+    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}/trail", *gate.flags])
+    node.client().create_secret(Name="app/db", SecretString=new_value())
+    wait_for(lambda: "cannot be forwarded" in node.log.read_text(), 30, "a failed upload")
+    gate.weather = Request.forward
+    wait_for(lambda: "forwarded again" in node.log.read_text(), 60, "the archive")
+    count = len(store.keys(bucket))
+    for _ in range(20):
+        node.client().get_secret_value(SecretId="app/db")
+    exported = records(node)
+    assert len(store.keys(bucket)) == count, "records wait for a batch"
+    node.stop()
+
+    events = archived(store, bucket)
+    assert events[:len(exported)] == exported and events[-1]["eventName"] == "StopLogging"
+    assert [event["conclave"]["record"] for event in events] == list(range(1, len(events) + 1))
+    assert store.keys(bucket)[0].startswith(f"trail/{node.region}/{events[0]['eventTime'][:10].replace('-', '/')}/node-1-0000000000000001-")
+    assert MARKER not in json.dumps(events)
+
+
+@LONG
+def test_an_archive_that_takes_nothing_is_a_finding_and_a_backlog_goes_in_batches(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
+    node, bucket = make_node(options=WATCHED).start(), "created-later"
+    for _ in range(12_000):
+        node.call("GetRandomPassword", {})
+    node.stop()
+    options = ["--audit-archive-url", f"s3://{bucket}", *gate.flags]
+    gate.weather = lambda _: error(404, "NoSuchBucket")
+    finding = wait_for_finding(node.start(options=options), "audit-not-forwarded", "archive of node 1")
+    assert "create the bucket" in finding["text"] and "'audit-archive-url'" in finding["advice"]
+    node.stop()
+    store.client.create_bucket(Bucket=bucket)
+    gate.weather = Request.forward
+    node.start(options=options)
+    wait_for(lambda: len(archived(store, bucket)) > 12_000, 120, "the backlog", every=1)
+    node.stop()
+    numbers = [event["conclave"]["record"] for event in archived(store, bucket)]
+    assert numbers == list(range(1, len(numbers) + 1)) and 3 <= len(store.keys(bucket)) <= 6
+
+
+# ---------------------------------------------------------------- only with the real server
+
+
+@pytest.fixture
+def seaweed(tmp_path: Path) -> Iterator[SeaweedFS]:
+    made = SeaweedFS(tmp_path / "seaweed")
+    yield made
+    made.end()
+
+
+def flags(seaweed: SeaweedFS) -> list[str]:
+    """Without a gate."""
+    return ["--s3-endpoint-url", seaweed.url, "--s3-ca-file", str(seaweed.authority.file), "--s3-credentials-file", str(seaweed.credentials)]
+
+
+@pytest.mark.real
+def test_the_next_leader_goes_on_and_a_store_that_ends_is_a_finding(seaweed: SeaweedFS, tmp_path: Path) -> None:
+    bucket = seaweed.new_bucket()
+    old = [f"conclave-ffffffff-1-20200101T00{number // 60:02}{number % 60:02}Z.snapshot" for number in range(1_100)]
+    for name in old:
+        seaweed.client.put_object(Bucket=bucket, Key=name, Body=b"x")
+    assert [entry["file"] for entry in snapshot("list", f"s3://{bucket}", *flags(seaweed))["snapshots"]] == old[::-1]
+
+    def own() -> list[str]:
+        return sorted(set(seaweed.keys(bucket)) - set(old))
+
+    cluster = Cluster(tmp_path, options=[*WATCHED, "--snapshot-url", f"s3://{bucket}", *flags(seaweed)])
+    try:
+        leader, others = cluster.start(3).leader_and_others()
+        leader.client().create_secret(Name="app/db", SecretString=new_value())
+        schedule(leader, "--every", "1s", "--keep", "3")
+        wait_for(own, 30, "a snapshot", every=0.5)
+        leader.kill()
+        last = own()[-1]
+        wait_for(lambda: own()[0] > last, 60, "the next leader to save and prune", every=0.5)
+        schedule(others[0], "--every", "1d")
+        for node in others:
+            assert json.loads(wait_for(lambda node=node: drill(node).stdout, 30, "a drill", every=0.5))["secrets"] == 1
+        assert not seaweed.uploads(bucket) and set(old) < set(seaweed.keys(bucket))
+        seaweed.process.kill()
+        assert "Connection refused" in wait_for_finding(others[0], "backup-missing", seen_by=others)["text"]
+    finally:
+        cluster.end()
+
+
+def fill(node: Node, count: int) -> None:
+    """With values of 256 bytes."""
+    def request(number: int) -> bytes:
+        members = {"Name": f"many/{number:07}", "ClientRequestToken": new_token(), "SecretString": f"{number:0256}"}
+        return node.sign("CreateSecret", members).render()
+
+    def create(numbers: range) -> None:
+        with node.connect(timeout=120) as connection:
+            for start in range(0, len(numbers), 8):
+                requests = [request(number) for number in numbers[start:start + 8]]
+                connection.send(b"".join(requests))
+                assert all(connection.read_answer().status == 200 for _ in requests)
+
+    with ThreadPoolExecutor(32) as pool:
+        list(pool.map(create, (range(start, count, 32) for start in range(32))))
+
+
+@LONG
+@pytest.mark.real
+@pytest.mark.timeout(7_200)
+def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Node], seaweed: SeaweedFS) -> None:
+    """CONCLAVE_LONG_SECRETS gives another number."""
+    count, bucket = int(os.environ.get("CONCLAVE_LONG_SECRETS", 1_000_000)), seaweed.new_bucket()
+    node = make_node(log_level="info", options=["--audit", "false", "--snapshot-url", f"s3://{bucket}", *flags(seaweed)])
+    fill(node.start(), count)
+    node.stop()
+    before = node.start().memory()
+    schedule(node, "--every", "1d")
+
+    def growth_until(message: str) -> int:
+        samples = []
+
+        def is_logged() -> bool:
+            samples.append(node.memory())
+            log = node.log.read_text()
+            assert '"level":"error"' not in log, node.log_tail()
+            return message in log
+
+        wait_for(is_logged, 1_800, message)
+        return max(samples) - before
+
+    began = time.monotonic()
+    saving, seconds = growth_until("saved a snapshot and read it back"), time.monotonic() - began
+    drilling = growth_until("restored the newest snapshot as a test")
+    [saved] = snapshot("list", "--data-dir", node.data)["snapshots"]
+    print(f"{count} secrets, {saved['bytes'] >> 20} MiB in {seconds:.0f} s: {saving >> 20} MiB more to save, {drilling >> 20} MiB to drill")
+    assert saving < 96 << 20 < saved["bytes"]
