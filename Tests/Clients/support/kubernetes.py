@@ -9,12 +9,13 @@ import json
 import os
 import secrets
 import shutil
+import signal
 import subprocess
 import sys
 import tarfile
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,7 @@ from support.programs import conda
 from support.waiting import wait_for
 
 PROGRAMS = ("kubernetes-server=1.34", "kubernetes-node=1.34", "kubernetes-client=1.34", "etcd", "coredns", "runc")
+HELM = "kubernetes-helm=4"
 # Unpacked and not installed: the first would start a service.
 DEBIAN_PROGRAMS = ("containerd", "containernetworking-plugins")
 # Who the root of the namespaces is outside them.
@@ -41,23 +43,34 @@ def run(*command: object, typed: str = "", **options: object) -> str:
 
 
 class Kubernetes:
-    def __init__(self, folder: Path, programs: Path) -> None:
+    def __init__(self, folder: Path, programs: Path, helm: Path) -> None:
         """`folder`: one that every user may enter. The logs of all components are in it."""
         self.folder = folder
-        self._programs = programs
+        self._programs, self._helm = programs, helm
         self._processes: dict[str, subprocess.Popen] = {}
         self._init = 0
         self._volumes = 0
 
     def shell(self, script: str, cwd: Path | None = None, **variables: str) -> str:
-        """Runs it as an administrator would: with kubectl and the AWS CLI, in the pods' network and with their name server. Returns its output."""
-        environment = {
-            "PATH": f"{Path(sys.executable).parent}:{self._programs}/bin:{SYSTEM_PATH}", "HOME": str(self.folder / "home"),
-            "KUBECONFIG": str(self.folder / "home/kubeconfig"), "AWS_EC2_METADATA_DISABLED": "true", **variables,
-        }
-        script = f"mount --bind {self.folder}/resolv.conf /etc/resolv.conf\n{script}"
-        enter = ("nsenter", f"--target={self._init}", "--net", "unshare", "--mount")
-        return run(*enter, "bash", "-eo", "pipefail", "-c", script, cwd=cwd, env=environment)
+        """Runs it as an administrator would: with kubectl, helm and the AWS CLI, in the pods' network and with their name server.
+
+        Returns its output.
+        """
+        return run(*self._as_administrator(script), cwd=cwd, env=self._environment | variables)
+
+    @contextmanager
+    def background(self, name: str, script: str, cwd: Path | None = None, **variables: str) -> Iterator[subprocess.Popen]:
+        """The same beside the test, with the output in NAME.log. At the end it is killed, with its children."""
+        with (self.folder / f"{name}.log").open("ab") as log:
+            process = subprocess.Popen(
+                self._as_administrator(script), cwd=cwd, env=self._environment | variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                start_new_session=True)
+        try:
+            yield process
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
 
     def get(self, what: str) -> dict:
         return json.loads(self.shell(f"kubectl get {what} --output=json"))
@@ -69,13 +82,15 @@ class Kubernetes:
     def add_volumes(self, count: int) -> None:
         """Empty ones of 10 GiB, for claims without a storage class. Each serves one claim."""
         here = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}
-        for _ in range(count):
-            self._volumes += 1
-            path = self.folder / f"volume-{self._volumes}"
-            run(*self._inside("mkdir", path))
-            spec = {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": str(path)}, "nodeAffinity": here}
-            volume = self._write("volume.json", {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": path.name}, "spec": spec})
-            self.shell(f"kubectl create --filename={volume}")
+        paths = [self.folder / f"volume-{self._volumes + number}" for number in range(count)]
+        self._volumes += count
+        run(*self._inside("mkdir", *paths))
+        spec = {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "nodeAffinity": here}
+        volumes = [
+            {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": path.name}, "spec": {**spec, "local": {"path": str(path)}}}
+            for path in paths
+        ]
+        self.shell(f"kubectl create --filename={self._write('volumes.json', {'apiVersion': 'v1', 'kind': 'List', 'items': volumes})}")
 
     def start(self) -> None:
         run("apt-get", "download", "--quiet", *DEBIAN_PROGRAMS, cwd=self.folder)
@@ -93,6 +108,17 @@ class Kubernetes:
             self._processes["namespaces"].kill()
         for process in self._processes.values():
             process.wait(60)
+
+    @property
+    def _environment(self) -> dict[str, str]:
+        return {
+            "PATH": f"{Path(sys.executable).parent}:{self._programs}/bin:{self._helm}/bin:{SYSTEM_PATH}", "HOME": str(self.folder / "home"),
+            "KUBECONFIG": str(self.folder / "home/kubeconfig"), "AWS_EC2_METADATA_DISABLED": "true",
+        }
+
+    def _as_administrator(self, script: str) -> list[str]:
+        script = f"mount --bind {self.folder}/resolv.conf /etc/resolv.conf\n{script}"
+        return ["nsenter", f"--target={self._init}", "--net", "unshare", "--mount", "bash", "-eo", "pipefail", "-c", script]
 
     def _write(self, name: str, content: str | dict) -> Path:
         (self.folder / name).write_text(content if isinstance(content, str) else json.dumps(content))
@@ -229,7 +255,7 @@ def running() -> Iterator[Kubernetes]:
     # Its root cannot enter pytest's folders.
     with tempfile.TemporaryDirectory(prefix="kubernetes-", dir="/tmp") as folder:
         os.chmod(folder, 0o755)
-        kubernetes = Kubernetes(Path(folder), conda(*PROGRAMS))
+        kubernetes = Kubernetes(Path(folder), conda(*PROGRAMS), conda(HELM))
         try:
             kubernetes.start()
             yield kubernetes
