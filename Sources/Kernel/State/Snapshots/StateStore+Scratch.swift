@@ -1,5 +1,6 @@
 import Files
 import Glibc
+import Keyring
 import LMDB
 
 /// A state beside that of the node, for one look into a backup.
@@ -26,8 +27,32 @@ extension StateStore {
         for name in ["data.mdb", "lock.mdb"] { unlink("\(scratch)/\(name)") }
         rmdir(scratch)
         let store = try StateStore(environment: try opened.get(), keyring: backup.keyring, scope: saved.head.header.scope, schema: schema)
-        try store.install(backup)
+        try store.fill(from: backup, saved)
         return (store, saved)
+    }
+
+    /// As ``install(_:)``, but in many transactions, for a state that nobody reads yet. LMDB keeps up to 512 MiB of one transaction in memory.
+    private func fill(from backup: Backup, _ saved: SnapshotSummary) throws {
+        let stepByteCount = 8 << 20
+        let targets = saved.tables.compactMap { source in tables.all.first { $0.name == source.name } }
+        precondition(targets.count == saved.tables.count, "verifying a backup refuses a table that the schema lacks")
+        try environment.write { txn in for table in tables.all { try table.raw.deleteAll(in: &txn) } }
+        keyring.use(term: saved.head.header.keyTerm)
+        var rows: [UInt8] = []
+        func writeRows() throws {
+            try environment.write { txn in
+                try SnapshotRow.forEach(in: rows.span.bytes) { number, key, value in try targets[number].raw.append(key, value, in: &txn) }
+            }
+            rows.removeAll(keepingCapacity: true)
+        }
+        let read = try backup.readRows { number, key, value in
+            // The file may have been replaced since it was verified.
+            guard number < targets.count else { throw SnapshotError.altered(frame: 0) }
+            SnapshotRow.append(table: number, key: key, value: value, to: &rows)
+            if rows.count >= stepByteCount { try writeRows() }
+        }
+        guard read.contentHash == saved.contentHash else { throw SnapshotError.altered(frame: 0) }
+        try writeRows()
     }
 }
 
