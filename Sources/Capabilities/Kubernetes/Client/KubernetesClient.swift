@@ -10,6 +10,7 @@ internal import Telemetry
 /// Calls Kubernetes' API server as the pod's service account, about objects of the release's namespace.
 struct KubernetesClient: Sendable {
     enum Kind: String {
+        case claim = "persistentvolumeclaims"
         case configMap = "configmaps"
         case secret = "secrets"
         case statefulSet = "statefulsets"

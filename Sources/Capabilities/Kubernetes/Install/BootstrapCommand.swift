@@ -10,6 +10,8 @@ internal import NIOCore
 
 /// `conclave kubernetes bootstrap`: the chart's job, which alone may create Secrets. It may not change or delete any. See ``ReleaseRecord``.
 struct BootstrapCommand: AsyncParsableCommand {
+    /// As in the chart's schema.
+    private static let nodesMax = 7
     private static let audience = "sts.amazonaws.com"
     private static let (keyIDName, secretName) = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
 
@@ -43,7 +45,9 @@ struct BootstrapCommand: AsyncParsableCommand {
 
     @OptionGroup var cluster: ClusterOptions
 
-    func validate() throws { guard (1...99).contains(nodes) else { throw ValidationError("--nodes must be between 1 and 99") } }
+    func validate() throws {
+        guard (1...Self.nodesMax).contains(nodes) else { throw ValidationError("--nodes must be between 1 and \(Self.nodesMax)") }
+    }
 
     func run() async throws {
         let kubernetes = KubernetesClient(plan: try ChartPlan.required())
@@ -69,6 +73,9 @@ struct BootstrapCommand: AsyncParsableCommand {
         guard silent.isEmpty else {
             let advice = hasSealKey ? "" : "; if there is data, create the Secret \(sealSecret) from your copy of the seal key"
             throw InstallWait.NotYet("no cluster answers yet, and \(silent.joined(separator: ", ")) did not report an empty volume\(advice)")
+        }
+        for claim in (nodes..<Self.nodesMax).map({ "data-\(kubernetes.plan.name)-\($0)" }) where try await kubernetes.get(.claim, claim) != nil {
+            throw InstallWait.NotYet("the claim \(claim) may hold data, and no pod has it; raise replicas, or delete the claim")
         }
         if !hasSealKey {
             guard createSealKey else { throw missingKey }

@@ -1,0 +1,87 @@
+{{/*
+The plan tells the executable where it runs. Its steps are commands of `conclave`, which the leader runs once, and again when they change.
+Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and the steps.
+*/}}
+{{- define "conclave.plan" -}}
+{{- $ := first . }}
+{{- $place := dict "server" "https://kubernetes.default.svc" "credentials" "/run/conclave/kubernetes" }}
+{{- merge (dict "namespace" $.Release.Namespace "name" $.Release.Name "steps" (last .)) $place | toJson }}
+{{- end }}
+
+{{/* Another key makes another seal. */}}
+{{- define "conclave.kmsSeal" -}}
+{{- with .Values.seal.kms }}kms-{{ list .endpoint .region .keyId (empty .caConfigMap) | toJson | sha256sum | trunc 8 }}{{ end }}
+{{- end }}
+
+{{/* As YAML. */}}
+{{- define "conclave.steps" -}}
+- name: pods
+  commands:
+    - - provider
+      - allow
+      - "{issuer}"
+      - --keys-url=https://kubernetes.default.svc/openid/v1/jwks
+      - --ca-file=/run/conclave/kubernetes/ca.crt
+      - --token-file=/run/conclave/kubernetes/token
+    - [cluster, pods, trust]
+  files: [/run/conclave/kubernetes/ca.crt]
+{{- with .Values.seal.kms }}
+{{- if .keyId }}
+- name: seal
+  seal: {{ include "conclave.kmsSeal" $ }}
+  commands:
+    - - operator
+      - seal
+      - add
+      - kms
+      - --name={{ include "conclave.kmsSeal" $ }}
+      - {{ print "--endpoint-url=" .endpoint | toJson }}
+      - {{ print "--region=" .region | toJson }}
+      - {{ print "--key-id=" .keyId | toJson }}
+      - --credentials-file=/run/conclave/kms/credentials
+      {{- if .caConfigMap }}
+      - --ca-bundle=/run/conclave/kms-ca/ca.pem
+      {{- end }}
+{{- end }}
+{{- end }}
+- name: backups
+{{- with .Values.backups }}
+{{- if or .s3.url .existingClaim }}
+  commands: [[operator, snapshot, schedule, --every={{ .every }}, --keep={{ int .keep }}]]
+{{- else }}
+  reverts: true
+  commands: [[operator, snapshot, schedule, --off]]
+{{- end }}
+{{- end }}
+- name: sign-in
+{{- with .Values.signIn }}
+{{- if .issuer }}
+  commands:
+    - - sign-in
+      - enable
+      - {{ print "--issuer=" .issuer | toJson }}
+      - {{ print "--client-id=" .clientId | toJson }}
+      - {{ print "--public-url=" .publicUrl | toJson }}
+      - {{ if .clientSecret }}--client-secret-file=/run/conclave/sign-in/client-secret{{ else }}--public-client{{ end }}
+      {{- if .caConfigMap }}
+      - --ca-file=/run/conclave/sign-in-ca/ca.pem
+      {{- end }}
+      {{- range .allowHosts }}
+      - {{ print "--allow-host=" . | toJson }}
+      {{- end }}
+      {{- range .options }}
+      - {{ toJson . }}
+      {{- end }}
+  files:
+    {{- if .clientSecret }}
+    - /run/conclave/sign-in/client-secret
+    {{- end }}
+    {{- if .caConfigMap }}
+    - /run/conclave/sign-in-ca/ca.pem
+    {{- end }}
+{{- else }}
+  reverts: true
+  commands: [[sign-in, disable]]
+{{- end }}
+{{- end }}
+{{- end }}

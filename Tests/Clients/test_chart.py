@@ -1,0 +1,262 @@
+"""The Helm chart as `helm template` renders it, which is also all that Argo CD sees. Tests/Kubernetes installs it."""
+from __future__ import annotations
+
+import functools
+import json
+import subprocess
+from collections.abc import Iterator
+
+import kubernetes_validate
+import pytest
+import yaml
+
+from support.kubernetes import HELM
+from support.node import REPOSITORY, executable, plain_environment
+from support.programs import conda
+
+pytestmark = [pytest.mark.about("kubernetes"), pytest.mark.xdist_group("chart")]
+
+CHART = REPOSITORY / "Deploy/helm/conclave"
+# It would end a YAML string, add a member, and make Kubernetes expand a variable.
+ODD = "a\"b'c#{{.x}}:$(POD_NAME)\\"
+KMS = {"keyId": "alias/conclave", "endpoint": "https://kms.example.org:4599", "region": "eu-west-1", "credentialsSecret": "kms", "caConfigMap": "ca"}
+PEERS = [{"ipBlock": {"cidr": "192.0.2.0/24"}}]
+VALUES: dict = {
+    "default": {},
+    "all": {
+        "image": {"repository": "registry.example.org:5000/conclave", "tag": "1", "pullSecrets": ["pull"]}, "replicas": 5, "account": "000000000042",
+        "region": "eu-west-1", "storage": {"size": "20Gi", "className": "fast"}, "seal": {"kms": KMS}, "trust": {"configMap": "trust"},
+        "tls": {"names": ["*.example.org"], "certManager": {"name": "company", "kind": "ClusterIssuer"}},
+        "service": {"type": "LoadBalancer", "annotations": {"a": ODD}}, "ingress": {"host": "a.example.org", "className": "nginx", "tlsSecret": "a"},
+        "gateway": {"host": "b.example.org", "parentRefs": [{"name": "edge", "sectionName": "tls"}]},
+        "signIn": {
+            "issuer": "https://login.example.org:9443/realm", "clientId": ODD + "\nx: y", "clientSecret": "client", "caConfigMap": "ca",
+            "publicUrl": "https://a.example.org", "allowHosts": ["keys.example.org:9444"], "options": ["--groups-claim=roles"]},
+        "backups": {"every": "1h", "keep": 1000000, "s3": {
+            "url": f"s3://bucket/{ODD}", "auditUrl": "s3://bucket/audit", "endpoint": "https://s3.example.org:8333", "region": "eu-west-1",
+            "caConfigMap": "ca", "roleArn": "arn:aws:iam::123456789012:role/backups", "stsEndpoint": "https://sts.example.org:8334"}},
+        "networkPolicy": {"clients": PEERS, "egress": {"s3": PEERS}, "extraEgress": [{"ports": [{"port": 6514}]}], "extraIngress": [{"from": PEERS}]},
+        "monitoring": {"serviceMonitor": True, "rules": True, "dashboard": True, "labels": {"release": "prometheus"}},
+        "runner": {"enabled": True, "options": ["--python=/opt/python/bin/python"]},
+        "env": [{"name": "CONCLAVE_LOG_LEVEL", "value": "debug"}], "volumes": [{"name": "more", "emptyDir": {}}],
+        "volumeMounts": [{"name": "more", "mountPath": "/more"}], "podAnnotations": {"a": ODD}, "podLabels": {"team": "1"},
+        "serviceAccountAnnotations": {"a": "b"}, "priorityClassName": "high", "spread": "DoNotSchedule", "nodeSelector": {"a": "b"},
+        "tolerations": [{"operator": "Exists"}], "affinity": {"nodeAffinity": {}},
+    },
+    "restore": {
+        "seal": {"existingSecret": "mine"}, "tls": {"existingSecret": "certificate"}, "restore": {"from": "s3://bucket/prefix/"},
+        "backups": {"s3": {"credentialsSecret": "s3"}}, "signIn": {"issuer": "https://a.example.org", "clientId": "1", "publicUrl": "https://b"},
+    },
+    "small": {
+        "replicas": 1, "networkPolicy": {"enabled": False}, "webIdentity": {"enabled": False}, "backups": {"existingClaim": "shared"},
+        "seal": {"kms": KMS}, "restore": {"from": "/mnt/backups/monday"}, "runner": {"enabled": True, "namespace": "n", "createNamespace": False},
+    },
+}
+# Kubernetes' schemas do not have these.
+CUSTOM = {"Certificate", "TLSRoute", "ServiceMonitor", "PrometheusRule"}
+
+
+def helm(values: dict, release: str = "conclave") -> subprocess.CompletedProcess:
+    command = [conda(HELM) / "bin/helm", "template", release, CHART, "--namespace=conclave", "--values=-"]
+    return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, env={"KUBECONFIG": "/dev/null"})
+
+
+def render(values: dict, release: str = "conclave") -> list:
+    done = helm(values, release)
+    assert done.returncode == 0, done.stderr
+    return [resource for resource in yaml.load_all(done.stdout, getattr(yaml, "CSafeLoader", yaml.SafeLoader)) if resource]
+
+
+@functools.cache
+def rendered(name: str) -> list:
+    return render(VALUES[name])
+
+
+def one(resources: list, kind: str, name: str = "") -> dict:
+    (found,) = [resource for resource in resources if resource["kind"] == kind and name in ("", resource["metadata"]["name"])]
+    return found
+
+
+def pod(resource: dict) -> dict:
+    return resource["spec"] if resource["kind"] == "Pod" else resource["spec"]["template"]["spec"]
+
+
+def containers(resource: dict) -> list:
+    return pod(resource).get("initContainers", []) + pod(resource)["containers"]
+
+
+def variables(container: dict) -> dict:
+    return {variable["name"]: variable.get("value") for variable in container.get("env", [])}
+
+
+def steps(resources: list) -> dict:
+    plan = json.loads(one(resources, "StatefulSet")["spec"]["template"]["metadata"]["annotations"]["conclave/plan"])
+    return {step["name"]: step for step in plan["steps"]}
+
+
+def test_kubernetes_takes_what_is_rendered() -> None:
+    distinct = {json.dumps(resource): resource for name in ("default", "all", "restore") for resource in rendered(name)}
+    for resource in distinct.values():
+        if resource["kind"] not in CUSTOM:
+            kubernetes_validate.validate(resource, kubernetes_validate.latest_version(), strict=True)
+    assert {resource["kind"] for resource in rendered("all")} >= CUSTOM | {"Ingress", "Deployment"}
+
+
+@pytest.mark.parametrize("name", VALUES)
+def test_pods_are_restricted_and_have_the_files_that_they_name(name: str) -> None:
+    for resource in (one(rendered(name), kind) for kind in ("StatefulSet", "Job", "Pod")):
+        context, volumes = pod(resource)["securityContext"], {volume["name"]: volume for volume in pod(resource)["volumes"]}
+        assert context["runAsNonRoot"] and context["seccompProfile"] == {"type": "RuntimeDefault"}
+        assert all(set(volume) <= {"name", "configMap", "emptyDir", "persistentVolumeClaim", "projected", "secret"} for volume in volumes.values())
+        for container in containers(resource):
+            assert container["securityContext"]["capabilities"] == {"drop": ["ALL"]}
+            assert container["securityContext"]["allowPrivilegeEscalation"] is False
+            assert {mount["name"] for mount in container["volumeMounts"]} <= {"data", *volumes}
+            text = json.dumps([container.get("args"), container.get("env"), steps(rendered(name)) if resource["kind"] == "StatefulSet" else ""])
+            folders = {"/run/conclave/" + rest.replace("\\", "/").replace('"', "/").split("/")[0] for rest in text.split("/run/conclave/")[1:]}
+            assert folders <= {mount["mountPath"] for mount in container["volumeMounts"]}
+
+
+@pytest.mark.parametrize("name", VALUES)
+def test_the_executable_knows_the_commands_and_settings(name: str) -> None:
+    resources = rendered(name)
+    first, job, test = (containers(one(resources, kind)) for kind in ("StatefulSet", "Job", "Pod"))
+    prepare = first[1]["args"]
+    commands = [first[0]["args"], prepare, prepare[prepare.index("--") + 1:], job[0]["args"], test[0]["args"]]
+    commands += [first[2]["lifecycle"]["preStop"]["exec"]["command"][1:], *(one for step in steps(resources).values() for one in step["commands"])]
+    for command in commands:
+        # Without a data directory or a plan, each stops after it has parsed its arguments. Status 64 is for those that it cannot parse.
+        done = subprocess.run([executable(), *command], capture_output=True, text=True, env=plain_environment())
+        assert done.returncode == 1, (command, done.stderr)
+    flags = subprocess.run([executable(), "serve", "--help"], capture_output=True, text=True, check=True).stdout.split()
+    for variable in set(variables(first[2])) - {"POD_NAME", "CONCLAVE_KUBERNETES"}:
+        assert "--" + variable.removeprefix("CONCLAVE_").lower().replace("_", "-") in flags
+
+
+def test_only_the_job_writes_secrets_and_it_replaces_none() -> None:
+    resources = rendered("all")
+    assert not {resource["kind"] for resource in resources} & {"Secret", "PersistentVolumeClaim", "ClusterRole", "ClusterRoleBinding"}
+    rights = {
+        (subject["name"], verb) for binding in resources if binding["kind"] == "RoleBinding" for subject in binding["subjects"]
+        for rule in one(resources, "Role", binding["roleRef"]["name"])["rules"] if {"secrets", "*"} & set(rule["resources"]) for verb in rule["verbs"]
+    }
+    assert rights == {("conclave-bootstrap", "get"), ("conclave-bootstrap", "create")}
+    accounts = {kind: pod(one(resources, kind)).get("serviceAccountName") for kind in ("Job", "StatefulSet", "Pod", "Deployment")}
+    assert accounts == {"Job": "conclave-bootstrap", "StatefulSet": "conclave", "Pod": None, "Deployment": "conclave-runner"}
+
+
+def test_argo_cd_gets_the_same_each_time_and_no_hook_to_map() -> None:
+    resources = rendered("default")
+    assert render({}) == resources
+    assert not any("lookup" in path.read_text() for path in (CHART / "templates").iterdir())
+    assert [resource["metadata"].get("annotations", {}).get("helm.sh/hook") for resource in resources].count(None) == len(resources) - 1
+    assert one(resources, "Pod")["metadata"]["annotations"]["helm.sh/hook"] == "test"
+    assert "data" not in one(resources, "ConfigMap", "conclave-authority")
+    assert "persistentVolumeClaimRetentionPolicy" not in one(resources, "StatefulSet")["spec"]
+
+
+def test_another_number_of_nodes_restarts_none() -> None:
+    three, five = rendered("default"), render({"replicas": 5})
+    assert one(three, "StatefulSet")["spec"]["template"] == one(five, "StatefulSet")["spec"]["template"]
+    assert one(five, "StatefulSet")["metadata"]["annotations"] == {"conclave/nodes": "5"}
+    assert one(three, "Job")["metadata"]["name"] != one(five, "Job")["metadata"]["name"], "a Job cannot be changed"
+
+
+def test_a_key_is_made_only_where_a_new_one_serves() -> None:
+    def made(name: str) -> list:
+        return [word for word in containers(one(rendered(name), "Job"))[0]["args"] if word.startswith("--create-")]
+
+    assert made("default") == ["--create-seal-key", "--create-admin-key"]
+    assert made("restore") == []
+    assert made("small") == ["--create-seal-key"], "the KMS opens the snapshot, and pods join with the key"
+
+
+def test_each_feature_opens_its_egress() -> None:
+    def ports(name: str) -> dict:
+        return {port["port"]: rule.get("to") for rule in one(rendered(name), "NetworkPolicy", "conclave")["spec"]["egress"] for port in rule["ports"]}
+
+    assert set(ports("default")) == {"nodes", 53, 443, 6443}
+    more = {port: peers for port, peers in ports("all").items() if port not in ports("default")}
+    assert more == {4599: None, 9443: None, 9444: None, 8333: PEERS, 8334: PEERS, 6514: None}
+
+
+def test_text_stays_text() -> None:
+    resources = rendered("all")
+    assert f"--client-id={ODD}\nx: y" in steps(resources)["sign-in"]["commands"][0]
+    assert variables(containers(one(resources, "StatefulSet"))[2])["CONCLAVE_SNAPSHOT_URL"] == f"s3://bucket/{ODD}".replace("$", "$$")
+    assert "--keep=1000000" in steps(resources)["backups"]["commands"][0]
+    # YAML reads this word as false.
+    assert "false" not in json.dumps([resource["metadata"] for resource in render({}, "no")])
+
+
+def test_the_certificate_rules_and_dashboard_are_whole() -> None:
+    resources = rendered("all")
+    names = {"conclave.conclave.svc", "conclave-nodes.conclave.svc", "localhost", "a.example.org", "b.example.org", "*.example.org"}
+    assert set(one(resources, "Certificate")["spec"]["dnsNames"]) >= names
+    rules = one(resources, "PrometheusRule")
+    assert rules["spec"] == yaml.safe_load((REPOSITORY / "Deploy/watch/alerts.yaml").read_text())
+    assert rules["metadata"]["labels"]["release"] == "prometheus"
+    assert one(resources, "ConfigMap", "conclave-dashboard")["data"]["conclave.json"] == (REPOSITORY / "Deploy/watch/dashboard.json").read_text()
+    monitor, service = one(resources, "ServiceMonitor")["spec"], one(resources, "Service", "conclave-nodes")
+    assert monitor["selector"]["matchLabels"].items() <= service["metadata"]["labels"].items()
+    assert monitor["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
+    assert service["spec"]["publishNotReadyAddresses"], "for metrics and old data without a majority"
+
+
+def test_the_runner_is_off_or_in_its_own_namespace() -> None:
+    assert "runner" not in json.dumps(rendered("default"))
+    runner = [resource for resource in rendered("all") if resource["metadata"]["name"] == "conclave-runner" and resource["kind"] != "Namespace"]
+    assert {resource["metadata"]["namespace"] for resource in runner} == {one(rendered("all"), "Namespace")["metadata"]["name"]} != {"conclave"}
+
+
+@pytest.mark.parametrize(("values", "words"), [
+    ({"replicas": 4}, "replicas"), ({"replica": 5}, "replica"), ({"account": 123456789012}, "account"), ({"region": "a\nb"}, "region"),
+    ({"backups": {"s3": {"endpoint": "http://s3"}}}, "endpoint"), ({"backups": {"existingClaim": "a", "s3": {"url": "s3://b"}}}, "not both"),
+    ({"seal": {"kms": {"keyId": "a"}}}, "needs all of seal.kms"), ({"signIn": {"clientId": "a"}}, "needs all of signIn"),
+    ({"gateway": {"host": "a"}}, "gateway.parentRefs"), ({"runner": {"enabled": True, "namespace": "conclave"}}, "runner.namespace"),
+    ({"podAnnotations": {"conclave/plan": "{}"}}, "conclave/plan"),
+], ids=lambda part: part if isinstance(part, str) else "")
+def test_wrong_values_are_refused(values: dict, words: str) -> None:
+    done = helm(values)
+    assert done.returncode != 0 and words in done.stderr
+
+
+def differences(plain: object, chart: object, path: str) -> Iterator[str]:
+    """Where the chart lacks what the plain manifest says. Items of lists match by their names, or else by their content."""
+    if isinstance(plain, dict) and isinstance(chart, dict):
+        for key, value in plain.items():
+            yield from differences(value, chart.get(key), f"{path}.{key}")
+    elif isinstance(plain, list) and isinstance(chart, list):
+        for place, item in enumerate(plain):
+            if not any(not list(differences(item, other, "")) for other in chart):
+                name = item.get("name", place) if isinstance(item, dict) else place
+                namesake = next((other for other in chart if isinstance(other, dict) and other.get("name") == name), None)
+                yield from differences(item, namesake, f"{path}.{name}")
+    elif plain != chart:
+        yield path
+
+
+def test_the_plain_manifests_say_what_the_chart_says() -> None:
+    resources = render({"runner": {"enabled": True}})
+    found = set()
+    for name in ("nodes", "services", "network", "runner"):
+        text = (REPOSITORY / f"Deploy/kubernetes/{name}.yaml").read_text().replace("$(POD_NAMESPACE)", "conclave")
+        for plain in yaml.safe_load_all(text):
+            found |= set(differences(plain, one(resources, plain["kind"], plain["metadata"]["name"]), plain["kind"]))
+            if plain["kind"] == "StatefulSet":
+                # What Kubernetes does not let an adoption change.
+                for key in ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"):
+                    assert plain["spec"][key] == one(resources, "StatefulSet")["spec"][key]
+    assert {path.replace(".spec.template.spec", "") for path in found} == {
+        # The chart knows its namespace, and its surplus nodes wait for their removal.
+        "StatefulSet.containers.conclave.env.POD_NAMESPACE", "StatefulSet.terminationGracePeriodSeconds",
+        # The chart's runner is in another namespace, and has the CA in its Secret.
+        "Deployment.containers.runner.env.AWS_ENDPOINT_URL.value", "Deployment.containers.runner.env.AWS_CA_BUNDLE.value",
+        "Deployment.containers.runner.volumeMounts.authority", "Deployment.volumes.authority",
+    }
+
+
+def test_the_chart_is_of_this_release() -> None:
+    version = subprocess.run([executable(), "--version"], capture_output=True, text=True, check=True).stdout.strip()
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["version"] == chart["appVersion"] == version
