@@ -108,14 +108,14 @@ let package = Package(
 
         // Keys, and the audit trail's records and files.
         folder("Sources/Storage", [
-            module("Keyring", on: ["Crypto", "Files"]),
+            module("Keyring", on: ["Crypto", "Files", "Threads"]),
             module("AuditRecords", on: ["Crypto"]),
             module("AuditTrail", on: ["AuditRecords", "CZlib", "CZstd", "Files", "Threads", logging, nioCore]),
         ]),
 
         // Who calls, and who may do what.
         folder("Sources/Rights", [
-            module("Access", on: ["JSON"]),
+            module("Access", on: ["JSON", "Threads"]),
             module("Policies", on: ["JSON"]),
             module("Identities", on: ["Policies"]),
             module("AWSClient", on: ["Access", "Keyring", "Processes", "TLS", nioHTTP1], small),
@@ -157,7 +157,7 @@ let package = Package(
             module("Runner", on: ["AWSClient"], unoptimized),
             module("Import", on: ["AWSClient"], small),
             module("Login", on: ["AWSClient"], unoptimized),
-            module("Launcher", on: ["AWSClient", "Threads"], unoptimized),
+            module("Launcher", on: ["AWSClient"], unoptimized),
             module("Everyday", on: ["AWSClient"], unoptimized),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             program(

@@ -8,6 +8,12 @@ void linux_start_writing(int descriptor, int64_t offset, int64_t count) { sync_f
 
 void linux_name_thread(const char *name) { pthread_setname_np(pthread_self(), name); }
 
+unsigned linux_thread_number(void) {
+    static _Atomic unsigned count;
+    static __thread unsigned own;
+    return own != 0 ? own : (own = ++count);
+}
+
 void linux_wake_politely(void) {
     if (sched_getscheduler(0) == SCHED_OTHER) (void)sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
 }

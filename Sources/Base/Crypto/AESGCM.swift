@@ -83,6 +83,21 @@ package enum AESGCM {
         }
     }
 
+    /// Decrypts ciphertext and tag into `destination`, which has room for the plaintext. Call ``forgetKey()`` if that is a secret.
+    ///
+    /// - Throws: ``CryptoError/authenticationFailed``; `destination` is wiped then.
+    package static func open(
+        _ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, to destination: UnsafeMutableRawBufferPointer
+    ) throws(CryptoError) {
+        guard sealed.byteCount >= tagByteCount, open(sealed, key: key, nonce: nonce, aad: aad, into: destination) else {
+            wipe(destination)
+            throw .authenticationFailed
+        }
+    }
+
+    /// Overwrites the key of the last message in this thread's context of the cipher.
+    package static func forgetKey() { shim_gcm_forget() }
+
     private static func open(
         _ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into destination: UnsafeMutableRawBufferPointer
     ) -> Bool {

@@ -154,13 +154,19 @@ extension HTTPConnectionHandler {
             } else {
                 slots.append(Slot(id: slot.id, closes: slot.closes, isHead: slot.isHead, response: response))
             }
+        case .later, .after, .behind: deliver(answer, to: keepPlace(slot))
+        }
+    }
+
+    private func deliver(_ answer: Answer, to number: UInt64) {
+        switch answer {
+        case .now(let response): complete(number, with: .success(response))
         case .later(let future):
-            guard let context else { return }
-            let number = keepPlace(slot)
+            guard let context else { return future.whenSuccess { $0.wipe() } }
             future.hop(to: context.eventLoop).assumeIsolated().whenComplete { self.complete(number, with: $0) }
         case .after(let event, let make):
-            let number = keepPlace(slot)
             event.assumeIsolated().whenComplete { self.complete(number, with: .success(make((try? $0.get()) ?? false))) }
+        case .behind(let event, let next): event.assumeIsolated().whenComplete { self.deliver(next($0.failure), to: number) }
         }
     }
 

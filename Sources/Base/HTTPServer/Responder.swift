@@ -34,6 +34,13 @@ package enum Answer: Sendable {
     case later(EventLoopFuture<HTTPResponse>)
     /// Made when something that many answers wait for has ended, well or not, on the request's event loop. So none needs a future of its own.
     case after(EventLoopFuture<Bool>, @Sendable (_ isDone: Bool) -> HTTPResponse)
+    /// The same for an event behind which the responder goes on, and may have to wait again.
+    case behind(EventLoopFuture<Void>, @Sendable (_ failure: (any Error)?) -> Answer)
+}
+
+extension Result<Void, any Error> {
+    /// For ``Answer/behind(_:_:)``.
+    package var failure: (any Error)? { if case .failure(let error) = self { error } else { nil } }
 }
 
 /// Why the server answers in place of its responder.

@@ -12,13 +12,8 @@ public struct JSONWriter: ~Copyable {
     private var buffer: ByteBuffer
     private var needsComma = false
 
-    /// - Parameters:
-    ///   - capacity: Expected size of the result in bytes. A good guess saves copies.
-    ///   - isContinued: Whether the text goes on behind a value, of which it is the rest.
-    package init(capacity: Int = 512, isContinued: Bool = false) {
-        buffer = ByteBufferAllocator().buffer(capacity: capacity)
-        needsComma = isContinued
-    }
+    /// - Parameter capacity: Expected size of the result in bytes. A good guess saves copies.
+    package init(capacity: Int = 512) { buffer = ByteBufferAllocator().buffer(capacity: capacity) }
 
     deinit { Self.wipe(buffer) }
 
@@ -111,18 +106,14 @@ public struct JSONWriter: ~Copyable {
 
     /// Writes a secret text that `body` puts into the memory lent to it, and says where in it. A text without escapes, as nearly all
     /// are, is nowhere else on its way.
-    ///
-    /// - Parameter isPlain: Whether it is known to need no escape.
-    package mutating func string(
-        ofAtMost byteCountMax: Int, isPlain: Bool = false, _ body: (UnsafeMutableRawBufferPointer) throws -> Range<Int>
-    ) rethrows {
+    package mutating func string(ofAtMost byteCountMax: Int, _ body: (UnsafeMutableRawBufferPointer) throws -> Range<Int>) rethrows {
         comma()
         reserve(byteCountMax + 2)
         var unescaped: SecretBytes?
         try buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: byteCountMax + 2) { output in
             let range = try body(UnsafeMutableRawBufferPointer(rebasing: output[..<byteCountMax]))
             let text = UnsafeRawBufferPointer(rebasing: output[range])
-            guard isPlain || !JSONEscape.isNeeded(in: text) else {
+            guard !JSONEscape.isNeeded(in: text) else {
                 unescaped = SecretBytes(copying: text)
                 return 0
             }

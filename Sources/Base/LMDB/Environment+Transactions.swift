@@ -29,6 +29,7 @@ extension Environment {
             case MDB_MAP_RESIZED:
                 try adoptMapSize()
             case MDB_READERS_FULL where !hasReaped:
+                for idle in gate.takeParked() { mdb_txn_abort(idle.pointer) }
                 reapStaleReaders()
                 hasReaped = true
             default:

@@ -1,4 +1,6 @@
 import Glibc
+import Synchronization
+import Threads
 
 /// Knows which transactions of this process run in an environment, lends parked read transactions, and gives a growth
 /// of the map the moment without transactions that LMDB demands but does not check.
@@ -14,48 +16,48 @@ final class TransactionGate: Sendable {
         let pointer: OpaquePointer
     }
 
-    fileprivate struct State: Sendable {
+    private struct Reads: Sendable {
         var parked: [ParkedReader] = []
         /// The threads of the running reads, one element for each read.
-        var readers: [pthread_t] = []
-        /// The thread inside the writer's place.
-        var writer: pthread_t?
-        /// A growth waits for the reads or is at work: no further one starts.
-        var isGrowing = false
+        var threads: [pthread_t] = []
     }
 
-    /// How many reset transactions are kept. Each holds a reader slot; more readers than this at one time make and free
-    /// theirs as they come and go.
-    static let parkedReadersMax = 64
+    /// How many reset transactions a thread keeps: one for a read, and one for a read inside it. Each holds a reader slot.
+    private static let parkedReadersMax = 2
 
-    private let state: Monitor<State>
-
-    init() {
-        var state = State()
-        state.parked.reserveCapacity(Self.parkedReadersMax)
-        state.readers.reserveCapacity(Self.parkedReadersMax)
-        self.state = Monitor(state)
-    }
+    private let reads = PerThread(Reads())
+    /// The thread inside the writer's place.
+    private let writer = Monitor<pthread_t?>(nil)
+    /// A growth waits for the reads or is at work: no further one starts. Readers look at it under the lock of their ``reads``, which
+    /// the growth takes afterwards.
+    private let isGrowing = Atomic(false)
 
     // MARK: Reads
 
     /// Counts a read of this thread in, and lends it a parked transaction if there is one.
     func enterRead() -> ParkedReader? {
-        let thread = pthread_self()
-        let admission = state.withLock { $0.admit(thread) }
-        if admission.isAdmitted { return admission.reader }
-        return waitAndEnterRead(thread)
+        let admission = admit()
+        return admission.isAdmitted ? admission.reader : waitAndEnterRead()
     }
 
     @inline(never)
-    private func waitAndEnterRead(_ thread: pthread_t) -> ParkedReader? {
+    private func waitAndEnterRead() -> ParkedReader? {
         var reader: ParkedReader?
-        state.wait { state in
-            let admission = state.admit(thread)
+        writer.wait { _ in
+            let admission = admit()
             reader = admission.reader
             return admission.isAdmitted
         }
         return reader
+    }
+
+    private func admit() -> (isAdmitted: Bool, reader: ParkedReader?) {
+        let thread = pthread_self()
+        return reads.withOwn { reads in
+            if isGrowing.load(ordering: .sequentiallyConsistent), !reads.threads.contains(thread) { return (false, nil) }
+            reads.threads.append(thread)
+            return (true, reads.parked.popLast())
+        }
     }
 
     /// Counts a read of this thread out.
@@ -63,30 +65,31 @@ final class TransactionGate: Sendable {
     /// - Returns: The transaction when there are enough of them: the caller frees it.
     func leaveRead(parking reader: ParkedReader?) -> ParkedReader? {
         let thread = pthread_self()
-        let (surplus, isAwaited) = state.withLock { state -> (ParkedReader?, Bool) in
-            state.remove(thread)
-            let isAwaited = state.isGrowing && state.readers.isEmpty
-            guard let reader, state.parked.count < Self.parkedReadersMax else { return (reader, isAwaited) }
-            state.parked.append(reader)
+        let (surplus, isAwaited) = reads.withOwn { reads -> (ParkedReader?, Bool) in
+            guard let place = reads.threads.lastIndex(of: thread) else {
+                preconditionFailure("a read transaction must end on the thread that began it")
+            }
+            reads.threads.remove(at: place)
+            let isAwaited = isGrowing.load(ordering: .sequentiallyConsistent)
+            guard let reader, reads.parked.count < Self.parkedReadersMax else { return (reader, isAwaited) }
+            reads.parked.append(reader)
             return (nil, isAwaited)
         }
-        if isAwaited { state.signal() }
+        if isAwaited { writer.signal() }
         return surplus
     }
 
     /// Whether this thread is inside a read.
     var isReading: Bool {
         let thread = pthread_self()
-        return state.withLock { $0.readers.contains(thread) }
+        return reads.withOwn { $0.threads.contains(thread) }
     }
 
     /// Takes all parked transactions, to free them.
     func takeParked() -> [ParkedReader] {
-        state.withLock { state in
-            let parked = state.parked
-            state.parked.removeAll(keepingCapacity: true)
-            return parked
-        }
+        var parked: [ParkedReader] = []
+        reads.forEach { parked += exchange(&$0.parked, with: []) }
+        return parked
     }
 
     // MARK: The writer's place
@@ -95,72 +98,45 @@ final class TransactionGate: Sendable {
     /// - Precondition: This thread is not inside a transaction of the environment: it would wait for itself.
     func enterWrite() {
         let thread = pthread_self()
-        let isFree = state.withLock { state in
-            precondition(
-                state.writer != thread, "a write transaction inside another one of the same thread never begins")
-            precondition(
-                !state.readers.contains(thread),
-                "a write transaction inside a read transaction of the same thread could wait for it forever")
-            return state.takeWriter(thread)
+        precondition(!isWriting, "a write transaction inside another one of the same thread never begins")
+        precondition(!isReading, "a write transaction inside a read transaction of the same thread could wait for it forever")
+        writer.wait { writer in
+            guard writer == nil else { return false }
+            writer = thread
+            return true
         }
-        if !isFree { state.wait { $0.takeWriter(thread) } }
     }
 
     /// Gives the writer's place up.
     func leaveWrite() {
-        let thread = pthread_self()
-        state.withLock { state in
-            precondition(state.writer == thread, "a write transaction must end on the thread that began it")
-            state.writer = nil
-        }
-        state.signal()
+        checkWriter()
+        writer.withLock { $0 = nil }
+        writer.signal()
     }
 
     /// Whether this thread is in the writer's place.
     var isWriting: Bool {
         let thread = pthread_self()
-        return state.withLock { $0.writer == thread }
+        return writer.withLock { $0 == thread }
     }
 
     /// Traps when this thread is not the one in the writer's place.
-    func checkWriter() {
-        let thread = pthread_self()
-        state.withLock { precondition($0.writer == thread, "a write transaction must end on the thread that began it") }
-    }
+    func checkWriter() { precondition(isWriting, "a write transaction must end on the thread that began it") }
 
     // MARK: Growth
 
     /// Runs `body` while no transaction of this process runs. Called by the thread in the writer's place, outside of a
     /// transaction.
     func withoutTransactions<Result>(_ body: () -> Result) -> Result {
-        state.withLock { $0.isGrowing = true }
-        state.wait { $0.readers.isEmpty }
-        let result = body()
-        state.withLock { $0.isGrowing = false }
-        state.signal()
-        return result
-    }
-}
-
-extension TransactionGate.State {
-    mutating func admit(_ thread: pthread_t) -> (isAdmitted: Bool, reader: TransactionGate.ParkedReader?) {
-        if isGrowing, !readers.contains(thread) { return (false, nil) }
-        readers.append(thread)
-        return (true, parked.popLast())
-    }
-
-    mutating func remove(_ thread: pthread_t) {
-        // The inner read of a thread ends first, but the elements of one thread are all alike.
-        guard let place = readers.lastIndex(of: thread) else {
-            preconditionFailure("a read transaction must end on the thread that began it")
+        isGrowing.store(true, ordering: .sequentiallyConsistent)
+        writer.wait { _ in
+            var isIdle = true
+            reads.forEach { isIdle = isIdle && $0.threads.isEmpty }
+            return isIdle
         }
-        readers.swapAt(place, readers.count - 1)
-        readers.removeLast()
-    }
-
-    mutating func takeWriter(_ thread: pthread_t) -> Bool {
-        guard writer == nil else { return false }
-        writer = thread
-        return true
+        let result = body()
+        isGrowing.store(false, ordering: .sequentiallyConsistent)
+        writer.signal()
+        return result
     }
 }

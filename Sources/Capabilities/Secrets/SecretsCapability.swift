@@ -29,7 +29,7 @@ package struct SecretsCapability<Main: SecretFollowing>: Capability {
         let (log, keyTerm) = (node.member.node, node.store.keyring.currentTerm)
         let (applier, clock) = (log.applier, log.clock)
         let recorder = AccessRecorder(log: log, keyTerm: keyTerm, clock: { clock.now }) { applier.whenEverythingIsVisible($0) }
-        return [recorder, ReadPlans(), SecretPolicyPresence(store: node.store, applier: applier), DescribedSecrets()]
+        return [recorder, SecretPolicyPresence(store: node.store, applier: applier), DescribedSecrets()]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] { [DeletionSweeper(logger: node.logger)] }

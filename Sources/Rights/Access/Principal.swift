@@ -38,6 +38,15 @@ package final class Principal: Equatable, Sendable {
     /// The key that signed.
     package let accessKeyID: String
 
+    // Every request asks for these, and ``session`` would copy all that a token says.
+
+    /// Whose calls count together: the unique id of the user or role behind the caller.
+    package let ownerID: String
+    /// Whether ``ownerID`` is that of a role.
+    package let isInRole: Bool
+    /// See ``Session/runnerClaim``.
+    package let runnerClaim: Session.RunnerClaim?
+
     /// - Parameter partition: That of the ARN.
     package init(_ kind: Kind, in account: String, accessKeyID: String, partition: String = "aws") {
         self.account = account
@@ -56,6 +65,14 @@ package final class Principal: Equatable, Sendable {
             }
         case .anonymous: (self.arn, userID) = ("anonymous", "anonymous")
         }
+        let session: Session? = if case .session(let session) = kind { session } else { nil }
+        runnerClaim = session?.runnerClaim
+        switch session?.source {
+        case .role(let id, _): (ownerID, isInRole) = (id, true)
+        // A user chooses the names of those whom it vouches for, as many as it likes. Those of the root have no id but their name.
+        case .federatedUser(of: let user?): (ownerID, isInRole) = (user.id, false)
+        default: (ownerID, isInRole) = (userID, false)
+        }
     }
 
     /// The root of `account`.
@@ -65,6 +82,9 @@ package final class Principal: Equatable, Sendable {
 
     /// Nobody in particular: all strangers are one.
     package static let anonymous = Principal(.anonymous, in: "000000000000", accessKeyID: "")
+
+    /// Whether the root has signed with a long-term key, and not in a session.
+    package var hasRootKey: Bool { if case .root = kind { true } else { false } }
 
     /// What the caller's session token says; nil for a key that needs none.
     package var session: Session? {

@@ -4,7 +4,7 @@ package import Encodings
 /// Checks the SigV4 signature of requests to one service in one region, on the bytes that were received.
 ///
 /// It answers who signed, or the error that AWS gives. It does not parse the body and believes nothing in the request before the
-/// signature is right. Safe from any thread; nothing in it waits but for a short lock around the cache of derived keys.
+/// signature is right. Safe from any thread; nothing in it waits.
 ///
 /// Source: AWS General Reference, "Signature Version 4 signing process"; the order of the checks is that of AWS's JSON services.
 package final class RequestVerifier: Sendable {

@@ -84,6 +84,11 @@ package struct FieldReader: Sequence, IteratorProtocol {
         return nil
     }
 
+    /// Calls `body` for the fields that a file's summary knows.
+    package func forEachIndexed(_ body: (_ field: UInt8, _ text: UnsafeRawBufferPointer) -> Void) {
+        for (field, text) in self where field.isIndexed { body(field.rawValue, text) }
+    }
+
     package subscript(field: AuditField) -> UnsafeRawBufferPointer? { first { $0.field == field }?.text }
 }
 
@@ -92,9 +97,10 @@ extension UnsafeRawBufferPointer {
 
     package func part(_ start: Int, _ count: Int) -> Self { Self(rebasing: self[start..<(start + count)]) }
     package func part(from start: Int) -> Self { Self(rebasing: self[start...]) }
-    package func number<Number: FixedWidthInteger>(at offset: Int) -> Number {
-        Number(bigEndian: loadUnaligned(fromByteOffset: offset, as: Number.self))
-    }
+    // One for each type: another module would run a generic one unspecialised, several times for each record of a file.
+    package func number(at offset: Int) -> UInt32 { UInt32(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt32.self)) }
+    package func number(at offset: Int) -> UInt64 { UInt64(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt64.self)) }
+    package func number(at offset: Int) -> Int64 { Int64(bigEndian: loadUnaligned(fromByteOffset: offset, as: Int64.self)) }
 
     package func equals(_ text: String) -> Bool { count == text.utf8.count && text.utf8.span.bytes.withUnsafeBytes { equals(bytes: $0) } }
 

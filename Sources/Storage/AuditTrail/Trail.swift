@@ -23,7 +23,7 @@ package final class Trail: Sendable {
     private struct State {
         var head: ChainHead
         var records = WaitingRecords()
-        /// One for each event loop that has records among them.
+        /// At least one for each event loop that has records among them.
         var waiters: [Waiter] = []
         /// Those whose records are being written.
         var served: [Waiter] = []
@@ -38,11 +38,9 @@ package final class Trail: Sendable {
 
     /// How long the disk may take, in calls of ``watch()``.
     private static let looksMax = 5
-    /// So many records are written without waiting for the end of an event loop's turn: the disk works while the loop does.
-    private static let gatheredCountMax = 32
     private static let owedMax = 10_000
     /// A record must fit into a file, and into a message between nodes.
-    private static let recordByteCountMax = 512 << 10
+    static let recordByteCountMax = 512 << 10
 
     package let failureMode: FailureMode
     package let receipts = Receipts()
@@ -105,24 +103,39 @@ package final class Trail: Sendable {
 
     /// - Returns: Whether the record is on disk. It never fails.
     package func append(_ record: AuditRecord, on eventLoop: any EventLoop) -> EventLoopFuture<Bool> {
-        let (written, isFirst, isEnough): (EventLoopFuture<Bool>, Bool, Bool) = state.withLock { state in
+        let (written, isFirst): (EventLoopFuture<Bool>, Bool) = state.withLock { state in
             guard state.failure == nil, record.fields.bytes.count <= Self.recordByteCountMax else {
                 state.missedCount += 1
-                return (eventLoop.makeSucceededFuture(false), false, false)
+                return (eventLoop.makeSucceededFuture(false), false)
             }
             state.records.append(record)
-            let isEnough = state.records.count == Self.gatheredCountMax
             if let waiter = state.waiters.first(where: { $0.eventLoop == ObjectIdentifier(eventLoop) }) {
-                return (waiter.promise.futureResult, false, isEnough)
+                return (waiter.promise.futureResult, false)
             }
             let promise = eventLoop.makePromise(of: Bool.self)
             state.waiters.append(Waiter(eventLoop: ObjectIdentifier(eventLoop), promise: promise))
-            return (promise.futureResult, true, isEnough)
+            return (promise.futureResult, true)
         }
         // When the loop's turn is over, so that its other requests share the sync.
         if isFirst { eventLoop.execute { self.bell.nudge() } }
-        if isEnough { bell.nudge() }
         return written
+    }
+
+    /// For a ``RecordBatcher``.
+    ///
+    /// - Returns: False if nothing can be written; the promise is then the caller's to keep.
+    func append(_ records: WaitingRecords, promising written: EventLoopPromise<Bool>) -> Bool {
+        let isTaken = state.withLock { state in
+            guard state.failure == nil else {
+                state.missedCount += records.count
+                return false
+            }
+            state.records.append(contentsOf: records)
+            state.waiters.append(Waiter(eventLoop: ObjectIdentifier(written.futureResult.eventLoop), promise: written))
+            return true
+        }
+        if isTaken { bell.nudge() }
+        return isTaken
     }
 
     /// A keyed hash for a note beside the trail.

@@ -39,7 +39,7 @@ struct AssociatedData {
     private(set) var bytes: [UInt8] = []
 
     init(cluster: String, purpose: Purpose, keyReference: String) {
-        bytes.reserveCapacity(256)
+        bytes.reserveCapacity(352)
         Self.prefix.withUTF8Buffer { bytes.append(contentsOf: $0) }
         append(cluster)
         append(purpose.rawValue)

@@ -79,16 +79,53 @@ extension Keyring {
     /// - Throws: ``KeyringError/notAuthentic`` when it was encrypted for another secret, version, kind, time, account or cluster, or
     ///   was altered; ``KeyringError/unknownKey(reference:)``.
     package func decrypt(_ value: EncryptedValue, for context: ValueContext, under material: KeyMaterial? = nil) throws(KeyringError) -> SecretBytes {
-        try opener(wrappedDataKey: value.wrappedDataKey.span.bytes, for: context, under: material).open(value.ciphertext.span.bytes)
+        let (ciphertext, dataKey) = (value.ciphertext, value.wrappedDataKey)
+        var found = Result<Range<Int>, KeyringError>.failure(.notAuthentic)
+        let padded = SecretBytes(count: Self.plaintextByteCountMax(of: ciphertext.span.bytes)) { space in
+            found = Result { () throws(KeyringError) in
+                try decrypt(ciphertext.span.bytes, wrappedDataKey: dataKey.span.bytes, for: context, under: material, into: space)
+            }
+        }
+        let place = try found.get()
+        return padded.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[place])) }
     }
 
-    /// Unwraps the data key of a value that belongs to `context`, to open the value again and again without doing so each time.
+    /// How much room a ciphertext needs to be decrypted, in bytes: the value and its padding.
+    package static func plaintextByteCountMax(of ciphertext: RawSpan) -> Int {
+        max(0, ciphertext.byteCount - AESGCM.nonceByteCount - AESGCM.tagByteCount)
+    }
+
+    /// Decrypts a value into `destination`. The data key lies on the stack meanwhile, and is wiped.
     ///
-    /// - Throws: As ``decrypt(_:for:under:)``.
-    package func opener(wrappedDataKey: RawSpan, for context: ValueContext, under material: KeyMaterial? = nil) throws(KeyringError) -> ValueOpener {
-        let dataKey = try unwrap(wrappedDataKey, for: context, under: material)
-        guard dataKey.count == AESGCM.keyByteCount else { throw .notAuthentic }
-        return ValueOpener(key: AESGCM.OpeningKey(dataKey), associatedData: valueAssociatedData(context))
+    /// - Returns: Where in `destination` the value lies. What lies around it is padding.
+    /// - Throws: As ``decrypt(_:for:under:)``; `destination` holds nothing of the value then.
+    package func decrypt(
+        _ ciphertext: RawSpan, wrappedDataKey: RawSpan, for context: ValueContext, under material: KeyMaterial? = nil,
+        into destination: UnsafeMutableRawBufferPointer
+    ) throws(KeyringError) -> Range<Int> {
+        guard ciphertext.byteCount >= AESGCM.nonceByteCount + AESGCM.tagByteCount else { throw .notAuthentic }
+        let padded = UnsafeMutableRawBufferPointer(rebasing: destination[..<Self.plaintextByteCountMax(of: ciphertext)])
+        let aad = valueAssociatedData(context)
+        var dataKey: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
+        try withUnsafeMutableBytes(of: &dataKey) { dataKey throws(KeyringError) in
+            defer {
+                wipe(dataKey)
+                AESGCM.forgetKey()
+            }
+            try MessageWrap.open(
+                wrappedDataKey, cluster: clusterID, purpose: .dataKey, find: { material?.wrapping ?? wrappingKey($0) },
+                fields: { Self.bind(&$0, to: context) }, to: dataKey)
+            do throws(CryptoError) {
+                try AESGCM.open(
+                    ciphertext.extracting(droppingFirst: AESGCM.nonceByteCount), key: RawSpan(_unsafeBytes: UnsafeRawBufferPointer(dataKey)),
+                    nonce: ciphertext.extracting(first: AESGCM.nonceByteCount), aad: aad.span.bytes, to: padded)
+            } catch { throw KeyringError.notAuthentic }
+        }
+        guard let value = Padding.range(in: UnsafeRawBufferPointer(padded)) else {
+            wipe(padded)
+            throw .notAuthentic
+        }
+        return value
     }
 
     /// A keyed hash of a value and of the version that it is for, so that `apply` can tell "same token, same value" from

@@ -1,5 +1,6 @@
 internal import Crypto
 internal import Synchronization
+internal import Threads
 
 /// The keys of a cluster while it is unsealed, and everything that is encrypted under them.
 ///
@@ -14,7 +15,7 @@ package final class Keyring: Sendable {
     /// Identifies the cluster in every associated data: 32 hexadecimal digits, chosen at random when the cluster is made.
     package let clusterID: String
 
-    private let live: Mutex<KeySet>
+    private let live: PerThread<KeySet>
     /// Held while the file is written. Those who only use keys do not wait for it.
     private let changing = Mutex(())
     private let termInUse = Atomic<UInt32>(0)
@@ -89,7 +90,7 @@ package final class Keyring: Sendable {
 
     private init(_ keys: KeySet) {
         clusterID = keys.file.clusterID
-        live = Mutex(keys)
+        live = PerThread(keys)
     }
 
     /// The keys as they are now, whatever becomes of this keyring.
@@ -108,7 +109,7 @@ package final class Keyring: Sendable {
             try body(&file, &root)
             let changed = try KeySet(file, root: root)
             try PrivateFile.write(file.encode().span.bytes, to: path)
-            live.withLock { $0 = changed }
+            live.forEach { $0 = changed }
         }
     }
 
@@ -122,7 +123,7 @@ package final class Keyring: Sendable {
     /// From the oldest term whose keys are here to the newest.
     package var terms: ClosedRange<UInt32> { keys.terms }
 
-    var keys: KeySet { live.withLock { $0 } }
+    var keys: KeySet { live.withOwn { $0 } }
     /// The wrapped keys and their names. Take both from ``keys`` where it must fit ``root``.
     var file: KeyringFile { keys.file }
     var root: SecretBytes { keys.root }

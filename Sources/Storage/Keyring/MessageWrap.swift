@@ -62,8 +62,7 @@ package enum MessageWrap {
     private static func seal(
         _ plaintext: RawSpan, under key: WrappingKey, random: [UInt8], cluster: String, purpose: Purpose, fields: (inout AssociatedData) -> Void
     ) -> [UInt8] {
-        var aad = AssociatedData(cluster: cluster, purpose: purpose, keyReference: key.reference)
-        fields(&aad)
+        let aad = associatedData(cluster, purpose, key, fields)
         let referenceByteCount = key.reference.utf8.count
         var blob = [UInt8](capacity: 3 + referenceByteCount + random.count + plaintext.byteCount + AESGCM.tagByteCount)
         blob.write(version)
@@ -85,13 +84,27 @@ package enum MessageWrap {
     static func open(
         _ blob: RawSpan, cluster: String, purpose: Purpose, find: (String) -> WrappingKey?, fields: (inout AssociatedData) -> Void
     ) throws(KeyringError) -> SecretBytes {
-        try open(
-            blob, purpose: purpose, find: find,
-            associatedData: {
-                var aad = AssociatedData(cluster: cluster, purpose: purpose, keyReference: $0.reference)
-                fields(&aad)
-                return aad
-            }, with: AESGCM.open)
+        try open(blob, purpose: purpose, find: find, associatedData: { associatedData(cluster, purpose, $0, fields) }, with: AESGCM.open)
+    }
+
+    /// The same for a wrapped key, into memory that has exactly its length. The caller calls `AESGCM.forgetKey`.
+    static func open(
+        _ blob: RawSpan, cluster: String, purpose: Purpose, find: (String) -> WrappingKey?, fields: (inout AssociatedData) -> Void,
+        to destination: UnsafeMutableRawBufferPointer
+    ) throws(KeyringError) {
+        try open(blob, purpose: purpose, find: find, associatedData: { associatedData(cluster, purpose, $0, fields) }) {
+            sealed, key, nonce, aad throws(CryptoError) in
+            guard sealed.byteCount == destination.count + AESGCM.tagByteCount else { throw .authenticationFailed }
+            try AESGCM.open(sealed, key: key, nonce: nonce, aad: aad, to: destination)
+        }
+    }
+
+    private static func associatedData(
+        _ cluster: String, _ purpose: Purpose, _ key: WrappingKey, _ fields: (inout AssociatedData) -> Void
+    ) -> AssociatedData {
+        var aad = AssociatedData(cluster: cluster, purpose: purpose, keyReference: key.reference)
+        fields(&aad)
+        return aad
     }
 
     /// Opens an entry of the log: no secret, but ciphertext again.

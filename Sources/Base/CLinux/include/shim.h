@@ -17,6 +17,9 @@ void linux_start_writing(int descriptor, int64_t offset, int64_t count);
 /// Names the calling thread, as `top -H` and `perf` show it: at most 15 bytes.
 void linux_name_thread(const char *name);
 
+/// Threads are numbered from 1 in the order in which they first ask.
+unsigned linux_thread_number(void);
+
 /// From now on the calling thread pushes no other off its core when it is woken, and keeps its fair share: SCHED_BATCH of sched(7). A hint:
 /// where the system refuses, or has given the thread another policy than the usual one, nothing changes.
 void linux_wake_politely(void);

@@ -70,13 +70,6 @@ extension Call {
         return try awsErrors { () throws(StateFailure) in try state.policy(address) }
     }
 
-    func value(of target: SecretTarget, _ selector: VersionSelector) throws(APIError) -> Reply<OpenValue> {
-        let address = try address(target)
-        return try awsErrors { () throws(StateFailure) in try state.value(at: address, selector) }.map { value throws(APIError) in
-            try state.open(value, under: try material(of: value))
-        }
-    }
-
     /// Proposes a command on the secret: see ``AccountView/change(_:known:_:)``.
     package func change(
         _ target: SecretTarget, _ command: @escaping @Sendable (SecretReference) -> Command

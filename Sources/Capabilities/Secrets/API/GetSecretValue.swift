@@ -1,59 +1,57 @@
 package import API
-package import Crypto
 package import JSON
-package import Keyring
+internal import Keyring
+package import NIOCore
 package import Policies
 package import State
 
 /// GetSecretValue (behaviour 3.2): the hot path.
-package enum GetSecretValue: SecretOperation {
+package enum GetSecretValue: ReadOperation {
+    package typealias Output = ByteBuffer
+
     package static let name = "GetSecretValue"
-    package static let isReadOnly = true
 
-    package static func memory(in state: ReplicatedState) -> (any AnswerMemory)? { state.component(ReadPlans.self) }
-
-    package struct Input: SecretInput {
-        package let secretID: String
-        let versionID: String?
-        let versionStage: String?
+    package struct Input: InputStructure {
+        let secretID: String
+        let selector: VersionSelector
 
         package init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
-            versionID = members.optional("VersionId", Shapes.versionID)
-            versionStage = members.optional("VersionStage", Shapes.versionStage)
+            selector = VersionSelector(
+                id: members.optional("VersionId", Shapes.versionID).map { VersionID($0) },
+                label: members.optional("VersionStage", Shapes.versionStage).map { StagingLabel($0) })
         }
 
-        init(secretID: String, _ selector: VersionSelector) {
-            (self.secretID, versionID, versionStage) = (secretID, selector.id?.rawValue, selector.label?.rawValue)
-        }
+        init(secretID: String, _ selector: VersionSelector) { (self.secretID, self.selector) = (secretID, selector) }
     }
 
-    /// A call has one stage, so that conditions for one value and for several can ask for it.
-    package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
-        switch key {
-        case .known(.versionID): input.versionID.map { .text($0) }
-        case .known(.versionStage): input.versionStage.map { .text($0) }
-        default: nil
-        }
+    package static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .secret(try call.target(input.secretID), id: input.secretID)
     }
 
-    package static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<SecretValueOutput> {
-        let selector = VersionSelector(id: input.versionID.map { VersionID($0) }, label: input.versionStage.map { StagingLabel($0) })
-        return try call.value(of: secret, selector).map { value in
-            if let question = call.question, let plan = ReadPlan(question, input, call, value) { call.services.readPlans.remember(plan) }
-            return SecretValueOutput(value)
-        }
+    package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.selector.condition(key) }
+
+    package static func key(of input: Input, _ call: Call) -> ResourceKey? { call.secret.address?.key.resource }
+
+    package static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
+        let stored = try call.allowedValue(of: call.secret, id: input.secretID, input.selector, rights)
+        var json = JSONWriter(capacity: stored.answerByteCountHint)
+        json.beginObject()
+        stored.writeHead(to: &json)
+        try call.write(stored, to: &json)
+        stored.writeTail(to: &json)
+        json.endObject()
+        return json.finish()
     }
 }
 
-extension Authorizer {
-    /// How every other operation gets a value, so that all are decided as GetSecretValue is.
-    package func value(ofSecret id: String, _ selector: VersionSelector, _ call: Call) throws(APIError) -> Reply<OpenValue> {
-        var call = call
-        call.resource = .secret(try call.target(id), id: id)
-        let input = GetSecretValue.Input(secretID: id, selector)
-        return try read(Action.getSecretValue.name, call, condition: { GetSecretValue.condition($0, of: input) }) { call throws(APIError) in
-            try call.value(of: call.secret, selector)
+extension VersionSelector {
+    /// A call has one stage, so that conditions for one value and for several can ask for it.
+    func condition(_ key: ConditionKey) -> ContextValue? {
+        switch key {
+        case .known(.versionID): id.map { .text($0.rawValue) }
+        case .known(.versionStage): label.map { .text($0.rawValue) }
+        default: nil
         }
     }
 }
@@ -62,50 +60,39 @@ extension Action {
     static let getSecretValue = Action("secretsmanager:GetSecretValue")
 }
 
-/// A value with its version: the answer of GetSecretValue, and an entry of BatchGetSecretValue's.
+/// A value with its version, as GetSecretValue answers: an entry of BatchGetSecretValue's answer.
 package struct SecretValueOutput: OutputStructure {
-    package let arn: String
-    package let name: String
-    package let versionID: String
-    package let kind: ValueKind
-    package let value: SecretBytes
-    /// Sorted; empty for a version without labels, whose VersionStages are absent.
-    package let labels: [StagingLabel]
-    /// Of the version, not of the secret.
-    package let createdAt: Timestamp
+    private let value: OpenValue
+
+    package init(_ value: OpenValue) { self.value = value }
 
     package func write(to json: inout JSONWriter) {
-        writeHead(to: &json)
-        switch kind {
-        case .string: json.string(value)
-        case .binary: json.base64(value)
+        value.stored.writeHead(to: &json)
+        switch value.stored.kind {
+        case .string: json.string(value.bytes)
+        case .binary: json.base64(value.bytes)
         }
-        writeTail(to: &json)
+        value.stored.writeTail(to: &json)
     }
 
+    package var capacityHint: Int { value.stored.answerByteCountHint }
+}
+
+extension StoredValue {
     /// What stands before the value.
-    func writeHead(to json: inout JSONWriter) {
-        json.member("ARN", arn)
-        json.member("Name", name)
-        json.member("VersionId", versionID)
-        json.name(kind == .string ? "SecretString" : "SecretBinary")
+    fileprivate func writeHead(to json: inout JSONWriter) {
+        json.member("ARN", arn.description)
+        json.member("Name", arn.name.rawValue)
+        json.member("VersionId", versionID.rawValue)
+        json.name(kind == .string ? "SecretString" as StaticString : "SecretBinary")
     }
 
-    /// What stands behind the value.
-    func writeTail(to json: inout JSONWriter) {
+    /// What stands behind the value. The date is that of the version, not of the secret.
+    fileprivate func writeTail(to json: inout JSONWriter) {
         if !labels.isEmpty { json.member("VersionStages", texts: labels) }
         json.member("CreatedDate", createdAt)
     }
 
     /// Room for the value as base64, and for a text in which one character in three needs an escape; more makes the buffer grow once.
-    package var capacityHint: Int { 512 + arn.utf8.count + name.utf8.count + value.count / 3 * 4 }
-}
-
-extension SecretValueOutput {
-    package init(_ value: OpenValue) {
-        let stored = value.stored
-        self.init(
-            arn: stored.arn.description, name: stored.arn.name.rawValue, versionID: stored.versionID.rawValue, kind: stored.kind, value: value.bytes,
-            labels: stored.labels, createdAt: stored.createdAt)
-    }
+    fileprivate var answerByteCountHint: Int { 288 + 2 * arn.name.rawValue.utf8.count + value.ciphertext.count / 3 * 4 }
 }

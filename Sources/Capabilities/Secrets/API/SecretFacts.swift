@@ -1,6 +1,7 @@
 package import API
 package import Policies
 package import State
+internal import Synchronization
 
 /// What decides about a secret, beside its caller. A class, so that handing it on copies one reference: that happens at every read.
 package final class SecretFacts: ResourceAttributes, Sendable {
@@ -10,18 +11,17 @@ package final class SecretFacts: ResourceAttributes, Sendable {
     let region: String
     /// Of a secret that another company's service keeps.
     let type: String?
-    /// The values by key in lower case: the case of tag keys does not count in policies.
-    let tags: [String: [String]]
+    private let tags: [Tag]
+    /// The values by key in lower case, once a policy has asked: the case of tag keys does not count in policies.
+    private let tagValues = Mutex<[String: [String]]?>(nil)
     package let policy: Policy?
     let rotationFunction: String?
 
     /// - Parameter policy: What the secret's own policy means.
     convenience init(_ stored: SecretProtection, _ policy: Policy?) {
-        // Hashing a key with combining marks is costly, so each key is hashed once.
-        let tags = Dictionary(stored.tags.map { ($0.key.rawValue.lowercased(), [$0.value]) }, uniquingKeysWith: +)
         self.init(
             arn: stored.arn.description, account: stored.arn.account, region: stored.primaryRegion, type: stored.type,
-            tags: tags, policy: policy, rotationFunction: stored.rotationFunction)
+            tags: stored.tags, policy: policy, rotationFunction: stored.rotationFunction)
     }
 
     /// That of a secret which is not there, as if it were, without tags and without a policy. Its suffix is one that wildcards cover and nobody can
@@ -31,11 +31,11 @@ package final class SecretFacts: ResourceAttributes, Sendable {
         let suffix = address.suffix?.rawValue ?? ResourceName.unknownSuffix
         self.init(
             arn: "arn:\(scope.partition):secretsmanager:\(scope.region):\(account):secret:\(name)-\(suffix)",
-            account: account, region: scope.region, type: nil, tags: [:], policy: nil, rotationFunction: nil)
+            account: account, region: scope.region, type: nil, tags: [], policy: nil, rotationFunction: nil)
     }
 
     private init(
-        arn: String, account: AccountID, region: String, type: String?, tags: [String: [String]], policy: Policy?, rotationFunction: String?
+        arn: String, account: AccountID, region: String, type: String?, tags: [Tag], policy: Policy?, rotationFunction: String?
     ) {
         self.rotationFunction = rotationFunction
         guard let name = ResourceName(arn: arn) else { preconditionFailure("the ARN of a secret is one") }
@@ -44,13 +44,21 @@ package final class SecretFacts: ResourceAttributes, Sendable {
 
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
-        case .resourceTag(let name): tags[name].flatMap { ContextValue(tagValues: $0) }
+        case .resourceTag(let name): values(ofTag: name).flatMap { ContextValue(tagValues: $0) }
         case .known(.resourceAccount): .text(account.description)
         case .known(.secretID): .text(arn)
         case .known(.secretPrimaryRegion): .text(region)
         case .known(.secretResourceType): type.map { .text($0) }
         case .known(.allowedRotationFunction): rotationFunction.map { .text($0) }
         default: nil
+        }
+    }
+
+    private func values(ofTag name: String) -> [String]? {
+        tagValues.withLock { values in
+            // Hashing a key with combining marks is costly, so each key is hashed once.
+            if values == nil { values = Dictionary(tags.map { ($0.key.rawValue.lowercased(), [$0.value]) }, uniquingKeysWith: +) }
+            return values?[name]
         }
     }
 }

@@ -20,7 +20,7 @@ extension Resource {
 
 extension Service {
     /// The ``Service/components`` of a service that touches secrets.
-    package static let secretComponents: [any Component.Type] = [AccessRecorder.self, KeyDirectory.self, ReadPlans.self, SecretPolicyPresence.self]
+    package static let secretComponents: [any Component.Type] = [AccessRecorder.self, KeyDirectory.self, SecretPolicyPresence.self]
 }
 
 extension Call {
@@ -30,8 +30,22 @@ extension Call {
         return secret.target
     }
 
-    /// The tags and the policy by which the call was allowed. Nil if the secret is not there, or nobody had to look.
-    var secretFacts: SecretFacts? { resource.as(SecretResource.self)?.facts }
+    /// Decides about a secret that was looked for.
+    ///
+    /// - Returns: The secret as it was found.
+    @discardableResult
+    func decide(
+        about found: SecretProtection?, at address: SecretAddress, id: String, by require: (Resource) throws(APIError) -> Void
+    ) throws(APIError) -> Resource {
+        let target: SecretTarget = found.map { .here(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
+        let resource = Resource.secret(target, id: id, facts: found.map { services.identities.facts(of: $0) })
+        do throws(APIError) { try require(resource) } catch {
+            // Whoever would be refused if there were no such secret hears the words for that.
+            try require(.secret(.missing(address), id: id))
+            throw error
+        }
+        return resource
+    }
 }
 
 /// A secret that a call names, whether it is there or not.
@@ -64,15 +78,11 @@ final class SecretResource: CapabilityResource {
             var call = call
             if !claim.isReadOnly { call.state.permit?.protection = found?.fingerprint }
             // Nothing but a policy of the secret's own can keep the root of its account from it.
-            if call.principal.kind == .root, address.key.account == call.account, found?.policy == nil { call.state.permit = nil }
-            let target: SecretTarget = found.map { .here(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
-            call.resource = .secret(target, id: id, facts: found.map(directory.facts))
-            do throws(APIError) { try claim.require(of: rights, call) } catch {
-                // Whoever would be refused if there were no such secret hears the words for that.
-                call.resource = .secret(.missing(address), id: id)
-                try claim.require(of: rights, call)
-                throw error
+            if call.principal.hasRootKey, address.key.account == call.account, found?.policy == nil { call.state.permit = nil }
+            let resource = try call.decide(about: found, at: address, id: id) { resource throws(APIError) in
+                try claim.require(of: rights, on: resource, call)
             }
+            call.resource = resource
             return call
         }
     }

@@ -144,7 +144,9 @@ package final class AccessRecorder: Component {
                 }
             }
             var batches: [Batch] = []
-            for (key, versions) in waiting {
+            for (key, unsorted) in waiting {
+                // Neighbours in the table share their pages, so each mutation dirties fewer.
+                let versions = unsorted.sorted { $0.secret.name < $1.secret.name }
                 for start in stride(from: 0, to: versions.count, by: Limits.accessMarksPerCommandMax) {
                     let part = Array(versions[start...].prefix(Limits.accessMarksPerCommandMax))
                     batches.append(Batch(number: marks.batchCount, account: key.account, day: key.day, marks: part))

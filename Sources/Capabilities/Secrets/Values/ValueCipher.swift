@@ -1,4 +1,5 @@
 package import Crypto
+import JSON
 package import Keyring
 package import State
 
@@ -6,8 +7,8 @@ package import State
 ///
 /// Plaintext comes out in two ways, for these callers:
 ///
-/// - ``opener(for:under:)``, for clients: `AccountView.open`, which records the read, and the ``ReadPlan`` that keeps its opener.
-/// - `plaintext(of:)`, which counts as no read: ``WholeSecret`` for the restore of one secret and the drill of a backup; Replicas for a copy
+/// - For clients, through `Call.write(_:to:)` and `Call.value(ofSecret:_:_:)`, which record the read.
+/// - `plaintext(of:)` alone, which counts as no read: ``WholeSecret`` for the restore of one secret and the drill of a backup; Replicas for a copy
 ///   that goes to another region or account; Rotation to mask values in what a function reports.
 ///
 /// Plaintext goes in by ``newVersion(_:_:of:at:under:by:)``: the API's writes, a replica's copies, and the restore of one secret.
@@ -50,12 +51,20 @@ package struct ValueCipher: Sendable {
 
     // MARK: Opening
 
-    /// Unwraps the data key of a value, for a reader who may open the value again and again.
-    func opener(for stored: StoredValue, under material: KeyMaterial?) throws(KeyringError) -> ValueOpener {
-        try keyring.opener(wrappedDataKey: stored.value.wrappedDataKey.span.bytes, for: stored.context, under: material)
+    /// Decrypts a value straight into an answer: a text as a string, bytes in base64.
+    func write(_ stored: StoredValue, under material: KeyMaterial?, to json: inout JSONWriter) throws {
+        let (ciphertext, dataKey) = (stored.value.ciphertext, stored.value.wrappedDataKey)
+        let count = Keyring.plaintextByteCountMax(of: ciphertext.span.bytes)
+        func decrypt(into space: UnsafeMutableRawBufferPointer) throws -> Range<Int> {
+            try keyring.decrypt(ciphertext.span.bytes, wrappedDataKey: dataKey.span.bytes, for: stored.context, under: material, into: space)
+        }
+        switch stored.kind {
+        case .string: try json.string(ofAtMost: count, decrypt)
+        case .binary: try json.base64(ofAtMost: count, decrypt)
+        }
     }
 
-    /// Decrypts a value for the server's own use.
+    /// Decrypts a value into memory of its own.
     package func plaintext(of stored: StoredValue, under material: KeyMaterial?) throws(KeyringError) -> SecretBytes {
         try keyring.decrypt(stored.value, for: stored.context, under: material)
     }

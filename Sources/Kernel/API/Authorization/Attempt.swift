@@ -15,8 +15,11 @@ package struct Claim: Sendable {
     /// Decides about the call's ``Call/resource``, and about what the other rights name.
     ///
     /// - Throws: AccessDeniedException.
-    package func require(of rights: CallerRights, _ call: Call) throws(APIError) {
-        let check = try AccessCheck(call, rights, on: call.resource, condition)
+    package func require(of rights: CallerRights, _ call: Call) throws(APIError) { try require(of: rights, on: call.resource, call) }
+
+    /// The same with the call's resource as it was looked up.
+    package func require(of rights: CallerRights, on resource: Resource, _ call: Call) throws(APIError) {
+        let check = try AccessCheck(call, rights, on: resource, condition)
         try check.require(action)
         for right in others {
             let other = if let resource = right.resource { try AccessCheck(call, rights, on: resource, condition) } else { check }
@@ -92,7 +95,6 @@ struct Attempt<Value: Sendable>: Sendable {
         // Read before the resource is, so that a write is refused if anything changes from here on.
         let rights = try authorizer.rights(of: call)
         var call = call
-        call.decisionIndex = authorizer.applier.accessIndex
         call.state.permit = Permit(accounts: [rights.basis, rights.lenderBasis].compactMap { $0 })
         if case .other(let resource) = call.resource { return try resource.authorize(claim, rights, call) }
         try claim.require(of: rights, call)

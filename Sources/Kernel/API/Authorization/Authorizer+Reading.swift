@@ -17,7 +17,7 @@ extension Authorizer {
         _ body: @escaping @Sendable (Call, CallerRights) throws(APIError) -> Value
     ) throws(APIError) -> Reply<Value> {
         let index = applier.accountIndex
-        if call.state.isCurrent, resource.map(applier.isVisible) ?? applier.isEverythingVisible, let rights = try rightsIfCurrent(of: call) {
+        if call.state.isCurrent, resource.map(applier.isVisible) ?? applier.isEverythingVisible, let rights = knownRights(of: call) {
             return .now(try run(body, call, rights, currentAt: index, discard))
         }
         return try call.current().flatMap { call throws(APIError) in

@@ -28,14 +28,14 @@ package struct Authorizer: Sendable {
     ///
     /// - Throws: AccessDeniedException, or what the call itself fails with.
     func perform(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        guard let claim = call.principal.session?.runnerClaim else { return try decide(task, call) }
+        guard let claim = call.principal.runnerClaim else { return try decide(task, call) }
         guard let claimedSessions else { throw .unrecognizedClient }
         return try claimedSessions.whileHolding(claim, call).flatMap { call throws(APIError) in try decide(task, call) }
     }
 
     private func decide(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         if call.endpoint.operation.decidesItself { return try task.perform(call) }
-        if call.principal.kind == .root, call.endpoint.operation.isReadOnly, !call.state.isCurrent, case .other = task.resource {
+        if call.principal.hasRootKey, call.endpoint.operation.isReadOnly, !call.state.isCurrent, case .other = task.resource {
             // It waits for the barrier in any case, and behind that a policy that denies is known.
             return try call.state.current().flatMap { state throws(APIError) in
                 var call = call
@@ -45,7 +45,7 @@ package struct Authorizer: Sendable {
         }
         if isUnlimited(call, on: task.resource) { return try performAsRoot(task, call) }
         let claim = Claim(
-            action: Action(call.endpoint.action), others: task.alsoNeeds, condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
+            action: call.endpoint.right, others: task.alsoNeeds, condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
         return try Attempt(authorizer: self, claim: claim, call: call, body: task.perform).run()
     }
 
@@ -100,27 +100,21 @@ package struct Authorizer: Sendable {
 
     /// Whether the caller is the root of its account, and no policy of the resource could deny it anything.
     package func isUnlimited(_ call: Call, on resource: Resource) -> Bool {
-        guard call.principal.kind == .root else { return false }
+        guard call.principal.hasRootKey else { return false }
         guard case .other(let resource) = resource else { return true }
         return !resource.limitsRoot(call)
     }
 
-    /// The caller's rights, for a decision that waits for nothing and may be remembered while ``Applier/accessIndex`` stays the same.
-    ///
-    /// - Returns: Nil when what this node knows of the caller may be old, and for a caller who is gone.
-    package func rightsIfCurrent(of call: Call) throws(APIError) -> CallerRights? {
-        // No index tells that a claim has ended.
-        guard call.principal.session?.runnerClaim == nil else { return nil }
-        let lender = try directory.lender(to: call.principal)
-        guard let account = try directory.current(call.account), directory.isCurrent(account), lender.map(directory.isCurrent) ?? true
-        else { return nil }
-        return try cache.rights(of: call.principal, in: account, lender: lender)
+    /// The caller's rights, if they were put together since the last change of any account: the usual case, and one look-up.
+    func knownRights(of call: Call) -> CallerRights? {
+        cache.rights(of: call.principal, through: applier.accountIndex).flatMap { $0.basis.account == call.account ? $0 : nil }
     }
 
     /// What the caller is, as its account is now.
     ///
     /// - Throws: UnrecognizedClientException for one who is gone.
     package func rights(of call: Call) throws(APIError) -> CallerRights {
+        if let known = knownRights(of: call) { return known }
         guard let account = try directory.current(call.account),
             let rights = try cache.rights(of: call.principal, in: account, lender: try directory.lender(to: call.principal))
         else { throw .unrecognizedClient }

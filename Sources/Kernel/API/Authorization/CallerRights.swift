@@ -2,7 +2,7 @@ package import Access
 internal import Identities
 package import Policies
 package import State
-internal import Synchronization
+internal import Threads
 
 /// A caller as policies see it, with all policies that come with it. A class, so that handing it on copies one reference: that happens at every call.
 package final class CallerRights: Sendable {
@@ -32,12 +32,21 @@ package final class CallerRightsCache: Sendable {
         /// Held, so that no other one gets its address.
         let principal: Principal
         let rights: CallerRights
+        /// The rights are those of a state with everything up to here.
+        let appliedIndex: UInt64
     }
 
     private let directory: IdentityDirectory
-    private let known = Mutex<[ObjectIdentifier: Known]>([:])
+    private let known = SharedCache<ObjectIdentifier, Known>(countMax: countMax)
 
     package init(_ directory: IdentityDirectory) { self.directory = directory }
+
+    /// Without a look at the caller's account.
+    ///
+    /// - Parameter index: ``Applier/accountIndex``.
+    func rights(of principal: Principal, through index: UInt64) -> CallerRights? {
+        known.value(for: ObjectIdentifier(principal)) { $0.appliedIndex >= index }?.rights
+    }
 
     /// - Parameter lender: See ``IdentityDirectory/lender(to:)``.
     /// - Returns: Nil for a caller who is gone, or whose key does not count any more, be it that with which its session was opened.
@@ -45,16 +54,17 @@ package final class CallerRightsCache: Sendable {
         of principal: Principal, in account: IdentityDirectory.Account, lender: IdentityDirectory.Account?
     ) throws(APIError) -> CallerRights? {
         let id = ObjectIdentifier(principal)
-        if let known = known.withLock({ $0[id]?.rights }), known.basis == account.basis, known.lenderBasis == lender?.basis { return known }
+        let appliedIndex = min(account.appliedIndex, lender?.appliedIndex ?? .max)
+        if let same = known.value(for: id, where: { $0.rights.basis == account.basis && $0.rights.lenderBasis == lender?.basis }) {
+            if same.appliedIndex < appliedIndex { known.insert(Known(principal: principal, rights: same.rights, appliedIndex: appliedIndex), for: id) }
+            return same.rights
+        }
         guard !account.identities.isDisabled else { return nil }
         if let key = principal.longTermKey, try !directory.isActive(key, in: lender ?? account) { return nil }
         if let signIn = principal.session?.signIn, try !directory.isActive(signIn, in: lender ?? account) { return nil }
         if try directory.hasSignedOut(principal) { return nil }
         guard let rights = CallerRights(principal, in: account, lenderBasis: lender?.basis) else { return nil }
-        known.withLock { known in
-            if known.count >= Self.countMax { known.removeAll() }
-            known[id] = Known(principal: principal, rights: rights)
-        }
+        known.insert(Known(principal: principal, rights: rights, appliedIndex: appliedIndex), for: id)
         return rights
     }
 }

@@ -3,6 +3,7 @@ package import Identities
 package import Policies
 package import State
 internal import Synchronization
+internal import Threads
 
 /// The users, groups, roles and policies of each account, as this node's state has them: read once, and again only where they changed.
 ///
@@ -37,7 +38,7 @@ package final class IdentityDirectory: Sendable {
     private let applier: Applier
     private let signIns: (any SignInRegistry)?
     private let accounts = Mutex<[AccountID: Account]>([:])
-    private let policies = Mutex<[String: Policy?]>([:])
+    private let policies = SharedCache<String, Policy?>(countMax: policyCountMax)
     private let keySets = Mutex<[String: JSONWebKeySet]>([:])
 
     init(store: StateStore, applier: Applier, signIns: (any SignInRegistry)?) {
@@ -150,12 +151,9 @@ package final class IdentityDirectory: Sendable {
     ///
     /// - Returns: Nil for a document that an earlier release took and that has no meaning. It grants nothing.
     package func resourcePolicy(_ document: String) -> Policy? {
-        if let known = policies.withLock({ $0[document] }) { return known }
+        if let known = policies.value(for: document) { return known }
         let policy = try? Policy(stored: document, for: .resource)
-        policies.withLock { policies in
-            if policies.count >= Self.policyCountMax { policies.removeAll() }
-            policies[document] = .some(policy)
-        }
+        policies.insert(policy, for: document)
         return policy
     }
 }

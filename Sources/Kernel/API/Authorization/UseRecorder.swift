@@ -3,6 +3,7 @@ internal import Identities
 internal import Keyring
 internal import State
 internal import Synchronization
+internal import Threads
 
 /// Notes when the access keys of users, and roles, were last used, and writes it down now and then.
 ///
@@ -15,8 +16,6 @@ final class UseRecorder: Sendable {
     private static let writingPeriod: Int64 = 60
 
     private struct Uses {
-        /// Second of the last use that was noted, by the id of the key or role.
-        var known: [String: Int64] = [:]
         var waiting: [AccountID: [String: LastUse]] = [:]
         /// Second of the last writing.
         var writtenAt: Int64 = 0
@@ -25,6 +24,8 @@ final class UseRecorder: Sendable {
     private let state: ReplicatedState
     private let directory: IdentityDirectory
     private let uses = Mutex(Uses())
+    /// Second of the last use that was noted, by the id of the key or role.
+    private let known = SharedCache<String, Int64>(countMax: knownMax)
 
     init(_ state: ReplicatedState, _ directory: IdentityDirectory) {
         self.state = state
@@ -35,13 +36,10 @@ final class UseRecorder: Sendable {
     func note(_ call: Call) {
         guard let id = call.principal.usedID else { return }
         let second = call.second
-        uses.withLock { uses in
-            if let last = uses.known[id], second - last < AccountIdentities.usePeriod { return }
-            if uses.known.count >= Self.knownMax { uses.known.removeAll() }
-            uses.known[id] = second
-            uses.waiting[call.account, default: [:]][id] = LastUse(
-                at: second, region: call.services.scope.region, service: call.endpoint.service.name)
-        }
+        guard known.value(for: id, where: { second - $0 < AccountIdentities.usePeriod }) == nil else { return }
+        known.insert(second, for: id)
+        let use = LastUse(at: second, region: call.services.scope.region, service: call.endpoint.service.name)
+        uses.withLock { $0.waiting[call.account, default: [:]][id] = use }
     }
 
     /// Writes down what has gathered. Call it about once a second.
@@ -85,11 +83,9 @@ extension Principal {
     /// What AWS tells the last use of: the access key of a user, or the role of a session. Nil for other callers.
     fileprivate var usedID: String? {
         switch kind {
-        case .root, .anonymous: return nil
-        case .user: return accessKeyID
-        case .session(let session):
-            guard case .role(let id, _) = session.source else { return nil }
-            return id
+        case .root, .anonymous: nil
+        case .user: accessKeyID
+        case .session: isInRole ? ownerID : nil
         }
     }
 }

@@ -5,6 +5,7 @@ internal import HTTPServer
 internal import NIOCore
 package import State
 package import Synchronization
+internal import Threads
 
 /// Makes the records of calls. Safe from any thread.
 package final class CallRecorder: Sendable {
@@ -23,6 +24,9 @@ package final class CallRecorder: Sendable {
     package let lookups = Mutex<[AccountID: Int]>([:])
     private let strangers = Mutex(Strangers())
     private let shares: Mutex<RefusalShares>
+    /// What each record of a caller says of that caller. The principal is held, so that no other one gets its address.
+    private let callers = SharedCache<ObjectIdentifier, (principal: Principal, fields: AuditFields)>(countMax: 4_096)
+    private let batchers = PerLoop<RecordBatcher>()
 
     package init(_ trail: Trail, keeping retention: Retention, cluster: any ClusterTrails) {
         (self.trail, self.cluster) = (trail, cluster)
@@ -34,12 +38,20 @@ package final class CallRecorder: Sendable {
 
     /// Who asks for what.
     func begin(_ call: Call, _ request: borrowing HTTPRequest) -> OpenRecord {
-        var fields = AuditFields(capacity: 768)
+        var fields = AuditFields(capacity: 960)
         fields.add(call.endpoint.auditFields)
-        fields.add(caller: call.principal, in: call.services.scope)
+        fields.add(self.fields(of: call.principal, in: call.services))
         fields.add(.address, call.source?.addressText)
         request.withHeader("user-agent") { fields.add(.userAgent, utf8: $0.extracting(first: Self.userAgentByteCountMax)) }
         return OpenRecord(AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)))
+    }
+
+    private func fields(of caller: Principal, in services: Services) -> AuditFields {
+        if let known = callers.value(for: ObjectIdentifier(caller)) { return known.fields }
+        var fields = AuditFields()
+        fields.add(caller: caller, in: services.scope)
+        callers.insert((caller, fields), for: ObjectIdentifier(caller))
+        return fields
     }
 
     /// The same for a call that was under way when the recording began. Its parameters are not known any more.
@@ -74,7 +86,8 @@ package final class CallRecorder: Sendable {
             record.fields = record.fields.shortened(to: Self.byteCountMax)
             guard shares.withLock({ $0.admits(record.fields) }) else { return nil }
         }
-        return trail.append(record, on: eventLoop)
+        guard eventLoop.inEventLoop else { return trail.append(record, on: eventLoop) }
+        return batchers.value(of: eventLoop) { RecordBatcher(for: trail, on: eventLoop) }.append(record)
     }
 
     /// Counts a request whose caller is not proved.

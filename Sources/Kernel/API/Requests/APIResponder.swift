@@ -62,11 +62,6 @@ package final class APIResponder: Responder {
             let quota = endpoint.operation.isLongPoll ? services.longPollQuota : services.quota
             guard quota.admits(call.principal, at: call.now) else { throw .refused(.throttled) }
             services.uses.note(call)
-            if let memory = endpoint.memory {
-                let account = call.principal.account
-                if let known = request.withBody({ memory.find($0, account: account) }) { return recall(known, &call, &exchange) }
-                call.question = Question(request, account: account)
-            }
             if let upload = request.upload { return perform(upload, of: request, &call, &exchange) }
             if let rest = endpoint.rest {
                 return perform(&call, &exchange) { service throws(APIError) in
@@ -147,48 +142,30 @@ package final class APIResponder: Responder {
             let task = try call.endpoint.operation.prepare(try input(call.endpoint.service), call)
             call.resource = task.resource
             exchange.resource = task.resource
+            guard call.endpoint.isSynchronousRead, !call.state.isCurrent else { return perform(task, call, exchange) }
+            // Nothing sees the call before the barrier is passed. So a read needs no future of its own.
+            call.state.isCurrent = true
+            return .behind(services.state.barrier(on: call.eventLoop)) { [self, call, exchange] failure in
+                if let failure { finish(.failure(failure), exchange, on: call.eventLoop) } else { perform(task, call, exchange) }
+            }
+        } catch {
+            return finish(.failure(error), exchange, on: call.eventLoop)
+        }
+    }
+
+    private func perform(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> Answer {
+        do throws(APIError) {
             switch try services.perform(task, call) {
             case .now(let body): return finish(.success(body), exchange, on: call.eventLoop)
             case .later(let future):
-                let promise = future.eventLoop.makePromise(of: HTTPResponse.self)
-                future.whenComplete { [self, exchange] in promise.succeed(with: finish($0, exchange, on: promise.futureResult.eventLoop)) }
+                let eventLoop = future.eventLoop
+                let promise = eventLoop.makePromise(of: HTTPResponse.self)
+                future.whenComplete { [self] in promise.succeed(with: finish($0, exchange, on: eventLoop)) }
                 return .later(promise.futureResult)
             }
         } catch {
             return finish(.failure(error), exchange, on: call.eventLoop)
         }
-    }
-
-    /// Answers a question that was asked before, by what is remembered of the answer; the long way, if that is no good any more.
-    ///
-    /// This is the hot path, so it makes one future per request.
-    private func recall(_ known: any RememberedAnswer, _ call: inout Call, _ exchange: inout Exchange) -> Answer {
-        exchange.resource = known.resource
-        if call.state.isCurrent { return answer(known, &call, &exchange) }
-        let promise = call.eventLoop.makePromise(of: HTTPResponse.self)
-        services.state.barrier(on: call.eventLoop).whenComplete { [self, call, exchange] passed in
-            if case .failure(let error) = passed { return promise.succeed(with: finish(.failure(error), exchange, on: call.eventLoop)) }
-            var (call, exchange) = (call, exchange)
-            promise.succeed(with: answer(known, &call, &exchange))
-        }
-        return .later(promise.futureResult)
-    }
-
-    /// Behind the barrier, if one is needed.
-    private func answer(_ known: any RememberedAnswer, _ call: inout Call, _ exchange: inout Exchange) -> Answer {
-        do throws(APIError) {
-            // What was remembered while the trail was off cannot fill a record.
-            if call.state.audit == nil || !known.auditFields.bytes.isEmpty, let body = try known.recall(for: call) {
-                call.state.audit?.add { $0.add(known.auditFields) }
-                return finish(.success(body), exchange, on: call.eventLoop)
-            }
-        } catch {
-            return finish(.failure(error), exchange, on: call.eventLoop)
-        }
-        call.state.isCurrent = true
-        // So that the new answer is remembered in place of the old one.
-        call.question = known.question
-        return known.question.withBody { perform($0, &call, &exchange) }
     }
 
     /// The only way out of a request: here everything about it is known. Its record is on disk before its answer leaves.
@@ -264,11 +241,12 @@ package final class APIResponder: Responder {
 }
 
 extension EventLoopPromise<HTTPResponse> {
-    fileprivate func succeed(with answer: Answer) {
+    func succeed(with answer: Answer) {
         switch answer {
         case .now(let response): succeed(response)
         case .later(let future): future.cascade(to: self)
         case .after(let event, let make): event.whenComplete { succeed(make((try? $0.get()) ?? false)) }
+        case .behind(let event, let next): event.whenComplete { succeed(with: next($0.failure)) }
         }
     }
 }

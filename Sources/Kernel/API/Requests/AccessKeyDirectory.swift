@@ -4,7 +4,7 @@ internal import Identities
 internal import Keyring
 package import Logging
 internal import State
-internal import Synchronization
+internal import Threads
 
 /// Access keys for the verifier of requests: those of accounts and users from the replicated state, with their secrets unwrapped, and those of
 /// sessions, which their tokens tell.
@@ -22,15 +22,11 @@ package final class AccessKeyDirectory: Sendable {
         var accountIndex: UInt64
     }
 
-    /// Apart, so that made-up ids push no real key out.
-    private struct Entries {
-        var known: [String: Entry] = [:]
-        var absent: [String: Entry] = [:]
-    }
-
     private let services: Services
     private let logger: Logger
-    private let entries = Mutex(Entries())
+    private let known = SharedCache<String, Entry>(countMax: entriesMax)
+    /// Apart, so that made-up ids push no real key out.
+    private let absent = SharedCache<String, Entry>(countMax: entriesMax)
     /// Unwrapped in place of a secret that does not exist, with keys of its own: the cluster's come and go.
     private let decoy: [UInt8]
     private let decoyKeys = Keyring.forTesting()
@@ -52,20 +48,14 @@ package final class AccessKeyDirectory: Sendable {
     package func find(_ id: String, sessionToken: String? = nil) -> AccessKey? {
         if id.hasPrefix(AccessKey.temporaryPrefix) { return sessionToken.flatMap { findTemporary(id, token: $0) } }
         let index = services.state.applier.accountIndex
-        if let entry = entries.withLock({ $0.known[id] ?? $0.absent[id] }), entry.accountIndex == index { return entry.key }
+        func isCurrent(_ entry: Entry) -> Bool { entry.accountIndex == index }
+        if let entry = known.value(for: id, where: isCurrent) ?? absent.value(for: id, where: isCurrent) { return entry.key }
         do {
             let (key, appliedIndex) = try read(id)
             // What is applied may not be committed yet, and then this was read from before it.
             guard appliedIndex >= index else { return key }
-            entries.withLock { entries in
-                let entry = Entry(key: key, accountIndex: index)
-                if key == nil {
-                    Self.remember(entry, id, in: &entries.absent)
-                } else {
-                    entries.absent[id] = nil
-                    Self.remember(entry, id, in: &entries.known)
-                }
-            }
+            (key == nil ? known : absent).removeValue(for: id)
+            (key == nil ? absent : known).insert(Entry(key: key, accountIndex: index), for: id)
             return key
         } catch {
             logger.error("an access key could not be read", metadata: ["error": "\(error)"])
@@ -78,11 +68,6 @@ package final class AccessKeyDirectory: Sendable {
             logger.error("the keys of session tokens could not be read", metadata: ["error": "\(error)"])
             return nil
         }
-    }
-
-    private static func remember<Entry>(_ entry: Entry, _ id: String, in entries: inout [String: Entry]) {
-        if entries.count >= entriesMax { entries.removeAll() }
-        entries[id] = entry
     }
 
     /// - Returns: The key, and what the state that shows it has applied.

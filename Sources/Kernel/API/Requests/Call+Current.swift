@@ -5,9 +5,11 @@ internal import State
 extension Call {
     /// The call, once this node shows everything that was acknowledged before it and decides about its caller.
     package func current() throws(APIError) -> Reply<Call> {
-        try state.current().flatMap { state throws(APIError) in
+        if state.isCurrent, services.authorizer.knownRights(of: self) != nil { return .now(self) }
+        return try state.current().flatMap { state throws(APIError) in
             var call = self
             call.state = state
+            if services.authorizer.knownRights(of: call) != nil { return .now(call) }
             let directory = services.identities
             let (own, lender) = (try directory.current(account), try directory.lender(to: principal))
             if own.map(directory.isCurrent) ?? true, lender.map(directory.isCurrent) ?? true { return .now(call) }

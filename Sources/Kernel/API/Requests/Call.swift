@@ -47,18 +47,6 @@ package struct Call: Sendable {
         set { ownFacts().resource = newValue }
     }
 
-    /// What ``Applier/accessIndex`` was when the authorizer looked the call's resource up.
-    package var decisionIndex: UInt64 {
-        get { facts.decisionIndex }
-        set { ownFacts().decisionIndex = newValue }
-    }
-
-    /// The call word for word, for an operation that remembers its answers.
-    package var question: Question? {
-        get { facts.question }
-        set { ownFacts().question = newValue }
-    }
-
     /// The long member, if the body is so long that the input was read without it.
     package var uploadedMember: (any UploadedMember)? {
         get { facts.uploadedMember }
@@ -95,8 +83,6 @@ private final class Facts: @unchecked Sendable {
     @exclusivity(unchecked) var principal: Principal
     @exclusivity(unchecked) var state: AccountView
     @exclusivity(unchecked) var resource = Resource.any
-    @exclusivity(unchecked) var decisionIndex: UInt64 = 0
-    @exclusivity(unchecked) var question: Question?
     @exclusivity(unchecked) var uploadedMember: (any UploadedMember)?
 
     init(
@@ -122,6 +108,6 @@ private final class Facts: @unchecked Sendable {
         (endpoint, requestID, services, client) = (other.endpoint, other.requestID, other.services, other.client)
         (staleRead, source, userAgent, referer) = (other.staleRead, other.source, other.userAgent, other.referer)
         (sessionToken, principal, state, resource) = (other.sessionToken, other.principal, other.state, other.resource)
-        (decisionIndex, question, uploadedMember) = (other.decisionIndex, other.question, other.uploadedMember)
+        uploadedMember = other.uploadedMember
     }
 }

@@ -38,6 +38,9 @@ package protocol Operation: SendableMetatype {
     /// The answer's bytes, in the format of the service.
     static func encode(_ output: Output, _ call: Call) -> ByteBuffer
 
+    /// Runs the operation and encodes its output. Only ``ReadOperation`` replaces the default.
+    static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer>
+
     /// Whether the operation itself decides who may call it: a role says whom it lets in, and some calls need no permission.
     static var decidesItself: Bool { get }
 
@@ -49,9 +52,6 @@ package protocol Operation: SendableMetatype {
 
     /// Whether a GET with everything in its query may ask for it, so that the signed URL can be handed on as a token.
     static var mayBePresigned: Bool { get }
-
-    /// Where answers to earlier requests are kept; calls then carry their ``Call/question``. Asked once, at the start.
-    static func memory(in state: ReplicatedState) -> (any AnswerMemory)?
 
     /// Whether its records are those of a read. By default the verb of its name tells, as in CloudTrail.
     static var isRecordedAsRead: Bool { get }
@@ -75,7 +75,6 @@ extension Operation {
     package static var isUnsigned: Bool { false }
     package static var isReadOnly: Bool { false }
     package static var mayBePresigned: Bool { false }
-    package static func memory(in state: ReplicatedState) -> (any AnswerMemory)? { nil }
     package static var isRecordedAsRead: Bool {
         ["Get", "BatchGet", "Simulate", "List", "Describe", "Validate", "Lookup"].contains(where: name.hasPrefix)
     }
@@ -85,6 +84,10 @@ extension Operation {
     package static var isLongPoll: Bool { false }
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { nil }
     package static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { [] }
+
+    package static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+        try run(input, call).map { output in encode(output, call) }
+    }
 }
 
 /// A call whose input is read, ready for a decision about it.
@@ -109,7 +112,7 @@ extension Operation {
         let resource = try resource(of: input, call)
         call.state.audit?.add { call.services.recordedParameters.add(members.taken ?? [], to: &$0) }
         return PreparedCall(resource: resource, condition: { condition($0, of: input) }, alsoNeeds: alsoNeeds(input, call)) {
-            call throws(APIError) in try run(input, call).map { output in encode(output, call) }
+            call throws(APIError) in try answer(input, call)
         }
     }
 }

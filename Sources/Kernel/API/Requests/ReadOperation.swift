@@ -24,4 +24,5 @@ extension ReadOperation {
     }
 
     package static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
+    package static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> { try run(input, call) }
 }

@@ -2,6 +2,7 @@ internal import Access
 internal import AuditRecords
 internal import Encodings
 internal import HTTPServer
+internal import Policies
 
 /// An operation as requests find it.
 package final class Endpoint: Sendable {
@@ -11,21 +12,25 @@ package final class Endpoint: Sendable {
     let rest: (any RESTOperation.Type)?
     /// As policies name it: `secretsmanager:GetSecretValue`.
     package let action: String
+    /// The same, ready for a decision.
+    let right: Action
     /// Tells who signed a request for it.
     let verifier: RequestVerifier
     let counts: RequestCounts
     /// What the record of each call begins with.
     let auditFields: AuditFields
-    let memory: (any AnswerMemory)?
+    /// Whether the operation is a ``ReadOperation``.
+    let isSynchronousRead: Bool
 
-    init(_ service: Service, _ operation: any Operation.Type, _ verifier: RequestVerifier, _ counts: RequestCounts, _ state: ReplicatedState) {
-        memory = operation.memory(in: state)
+    init(_ service: Service, _ operation: any Operation.Type, _ verifier: RequestVerifier, _ counts: RequestCounts) {
+        isSynchronousRead = operation is any ReadOperation.Type
         self.service = service
         self.operation = operation
         self.verifier = verifier
         self.counts = counts
         auditFields = AuditFields(operation, of: service)
         action = "\(service.name):\(operation.action)"
+        right = Action(action)
         rest = operation as? any RESTOperation.Type
     }
 }
@@ -48,7 +53,7 @@ struct Router: Sendable {
             let verifier = verifiers[service.name] ?? verifier(service.name)
             verifiers[service.name] = verifier
             for operation in service.operations {
-                let endpoint = Endpoint(service, operation, verifier, counters.counts(of: operation, in: service), services.state)
+                let endpoint = Endpoint(service, operation, verifier, counters.counts(of: operation, in: service))
                 if let prefix = service.otherTargetPrefix { add(endpoint, target: Array((prefix + operation.name).utf8)) }
                 switch service.format {
                 case .json(let prefix): add(endpoint, target: Array((prefix + operation.name).utf8))

@@ -1,22 +1,26 @@
 package import Access
 internal import Keyring
 internal import State
-internal import Synchronization
+internal import Threads
 
 /// Issues and opens session tokens under the keys that the replicated state names, so that any node takes any node's tokens.
 ///
 /// The keys are read again when whose signatures count may have changed (``Applier/accountIndex``). Safe from any thread.
 package final class SessionKeyDirectory: Sendable {
-    private struct Loaded {
+    private final class Loaded: Sendable {
         let keys: SessionKeys
         let tokens: SessionTokens
         /// Of the state that showed the keys.
         let appliedIndex: UInt64
+
+        init(keys: SessionKeys, tokens: SessionTokens, appliedIndex: UInt64) {
+            (self.keys, self.tokens, self.appliedIndex) = (keys, tokens, appliedIndex)
+        }
     }
 
     private let store: StateStore
     private let applier: Applier
-    private let loaded = Mutex<Loaded?>(nil)
+    private let loaded = PerThread<Loaded?>(nil)
 
     init(store: StateStore, applier: Applier) {
         self.store = store
@@ -25,12 +29,13 @@ package final class SessionKeyDirectory: Sendable {
 
     package func tokens() throws -> SessionTokens {
         let index = applier.accountIndex
-        let known = loaded.withLock { $0 }
+        let known = loaded.withOwn { $0 }
         if let known, known.appliedIndex >= index { return known.tokens }
         let (keys, appliedIndex) = try store.sessionKeys()
         // The same object keeps the tokens that it has opened. A new one has none that an ended key has signed.
         let tokens = if let known, known.keys == keys { known.tokens } else { makeTokens(keys) }
-        loaded.withLock { if appliedIndex >= $0?.appliedIndex ?? 0 { $0 = Loaded(keys: keys, tokens: tokens, appliedIndex: appliedIndex) } }
+        let new = Loaded(keys: keys, tokens: tokens, appliedIndex: appliedIndex)
+        loaded.forEach { if appliedIndex >= $0?.appliedIndex ?? 0 { $0 = new } }
         return tokens
     }
 

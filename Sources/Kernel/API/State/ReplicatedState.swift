@@ -2,7 +2,6 @@ internal import Keyring
 package import Logging
 package import NIOCore
 package import State
-internal import Synchronization
 
 /// An object that a capability has once on each node, such as a cache. It is made at the start, and found by its final class.
 package protocol Component: AnyObject, Sendable {
@@ -22,7 +21,7 @@ package final class ReplicatedState: Sendable {
     let components: [any Component]
     /// In the order of ``components``.
     private let componentTypes: [ObjectIdentifier]
-    private let batchers = Mutex<[ObjectIdentifier: NIOLoopBound<Batchers>]>([:])
+    private let batchers = PerLoop<Batchers>()
 
     typealias Batchers = (reads: ReadBatcher, writes: WriteBatcher)
 
@@ -67,13 +66,7 @@ package final class ReplicatedState: Sendable {
 
     /// On that event loop.
     func batchers(of eventLoop: any EventLoop) -> Batchers {
-        batchers.withLock { batchers in
-            if let found = batchers[ObjectIdentifier(eventLoop)] { return found }
-            let new = NIOLoopBound<Batchers>(
-                (ReadBatcher(log: log, eventLoop: eventLoop), WriteBatcher(log: log, eventLoop: eventLoop)), eventLoop: eventLoop)
-            batchers[ObjectIdentifier(eventLoop)] = new
-            return new
-        }.value
+        batchers.value(of: eventLoop) { (ReadBatcher(log: log, eventLoop: eventLoop), WriteBatcher(log: log, eventLoop: eventLoop)) }
     }
 
     /// Runs a query. What the state itself cannot answer is logged here.

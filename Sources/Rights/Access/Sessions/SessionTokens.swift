@@ -1,7 +1,7 @@
 internal import ByteCodec
 package import Crypto
 internal import Encodings
-internal import Synchronization
+internal import Threads
 
 /// Makes and opens the session tokens of temporary credentials.
 ///
@@ -47,7 +47,7 @@ package final class SessionTokens: Sendable {
     /// Says where tokens are good, and for what: authenticated with each, and not in it.
     private let place: [UInt8]
     /// By access key id. A session then costs hardly more than a long-term key, and its caller is one object for all its requests.
-    private let opened = Mutex<[String: (token: String, key: AccessKey)]>([:])
+    private let opened = SharedCache<String, (token: String, key: AccessKey)>(countMax: openedCountMax)
 
     /// - Parameters:
     ///   - masterKey: Makes new tokens.
@@ -94,12 +94,9 @@ package final class SessionTokens: Sendable {
     ///
     /// - Returns: Nil for what this cluster did not make here, for a token that was changed, and for one that belongs to another key.
     package func open(_ token: String, of accessKeyID: String) -> AccessKey? {
-        if let known = opened.withLock({ $0[accessKeyID] }), known.token == token { return known.key }
+        if let known = opened.value(for: accessKeyID, where: { $0.token == token }) { return known.key }
         guard let key = read(token, of: accessKeyID) else { return nil }
-        opened.withLock { opened in
-            if opened.count >= Self.openedCountMax { opened.removeAll() }
-            opened[accessKeyID] = (token, key)
-        }
+        opened.insert((token, key), for: accessKeyID)
         return key
     }
 

@@ -16,17 +16,23 @@ struct FileSummary: Equatable {
     init(of content: FileContent, streamByteCount: Int64, at time: Int64, _ key: HMACKey) {
         (packedAt, self.streamByteCount) = (time, streamByteCount)
         var found = Set<UInt32>()
-        // Most texts are those of the record before.
         var last = [UnsafeRawBufferPointer?](repeating: nil, count: 256)
+        // Most terms come again and again: one of these spares the set its slow hash.
+        var recent = [UInt32?](repeating: nil, count: 4_096)
+        var (earliest, latest) = (earliest, latest)
         content.withReadableFrames(key) { frames, _ in
             for frame in frames {
-                (earliest, latest) = (min(earliest, frame.time), max(latest, frame.time))
-                for (field, text) in frame.fields where field.isIndexed && last[Int(field.rawValue)]?.equals(bytes: text) != true {
-                    last[Int(field.rawValue)] = text
-                    found.insert(Self.hash(field, text))
+                let time = frame.time
+                (earliest, latest) = (min(earliest, time), max(latest, time))
+                frame.fields.forEachIndexed { field, text in
+                    // Many texts are those of the record before.
+                    guard exchange(&last[Int(field)], with: text)?.equals(bytes: text) != true else { return }
+                    let term = Self.hash(field, text)
+                    if exchange(&recent[Int(term >> 20)], with: term) != term { found.insert(term) }
                 }
             }
         }
+        (self.earliest, self.latest) = (earliest, latest)
         for term in found.sorted() { terms.write(term) }
     }
 
@@ -39,13 +45,13 @@ struct FileSummary: Equatable {
 
     func mayHave(_ term: AuditQuery.Term) -> Bool {
         guard term.field.isIndexed else { return true }
-        let wanted = Self.hash(term.field, term.text.utf8)
+        let wanted = Self.hash(term.field.rawValue, term.text.utf8)
         return terms.withUnsafeBytes { terms in (0..<(terms.count / 4)).contains { terms.number(at: 4 * $0) == wanted } }
     }
 
     /// FNV-1a.
-    private static func hash(_ field: AuditField, _ text: some Sequence<UInt8>) -> UInt32 {
-        text.reduce((2_166_136_261 ^ UInt32(field.rawValue)) &* 16_777_619) { ($0 ^ UInt32($1)) &* 16_777_619 }
+    private static func hash(_ field: UInt8, _ text: some Sequence<UInt8>) -> UInt32 {
+        text.reduce((2_166_136_261 ^ UInt32(field)) &* 16_777_619) { ($0 ^ UInt32($1)) &* 16_777_619 }
     }
 
     /// Behind a keyed hash: who could change a summary could hide records from searches, or have them deleted.

@@ -13,6 +13,11 @@ struct WaitingRecords {
         count += 1
     }
 
+    mutating func append(contentsOf others: WaitingRecords) {
+        bytes += others.bytes
+        count += others.count
+    }
+
     mutating func removeAll() {
         bytes.removeAll(keepingCapacity: bytes.count <= Self.keptByteCountMax)
         count = 0

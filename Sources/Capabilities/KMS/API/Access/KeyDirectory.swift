@@ -3,6 +3,7 @@ package import Keyring
 package import Policies
 package import State
 internal import Synchronization
+internal import Threads
 
 /// The KMS keys that are in use on this node, with their policies compiled and their material unwrapped.
 ///
@@ -32,19 +33,16 @@ package final class KeyDirectory: Component {
     let inventory: KeyInventory
     private let store: StateStore
     private let applier: Applier
-    private let keys = Mutex<[KeyName: LoadedKey]>([:])
+    private let keys = SharedCache<KeyName, LoadedKey>(countMax: countMax)
     private let writers = Mutex<[Writer: LoadedKey]>([:])
 
     init(store: StateStore, applier: Applier) { (self.store, self.applier, inventory) = (store, applier, KeyInventory(store: store)) }
 
     package func key(_ name: KeyName) throws(APIError) -> LoadedKey? {
-        if let known = keys.withLock({ $0[name] }), known.appliedIndex >= applier.accountIndex { return known }
+        if let known = keys.value(for: name, where: { $0.appliedIndex >= applier.accountIndex }) { return known }
         guard let found = try store.ask({ try $0.key(name) }) else { return nil }
         let key = try LoadedKey(found, in: inventory)
-        keys.withLock { keys in
-            if keys.count >= Self.countMax { keys.removeAll() }
-            keys[name] = key
-        }
+        keys.insert(key, for: name)
         return key
     }
 
@@ -64,7 +62,7 @@ package final class KeyDirectory: Component {
     /// Drops what is outdated, which zeroes the material of a key that was disabled.
     package func everySecond() {
         let index = applier.accountIndex
-        keys.withLock { keys in keys = keys.filter { $0.value.appliedIndex >= index } }
+        keys.removeAll { $0.appliedIndex < index }
         writers.withLock { $0.removeAll() }
     }
 }
@@ -82,13 +80,19 @@ package final class LoadedKey: Sendable {
     package let policy: Policy
     fileprivate let appliedIndex: UInt64
     private let inventory: KeyInventory
-    private let materials = Mutex<[Int: KeyMaterial]>([:])
+    /// By the number of their generation.
+    private let materials: [LazyMaterial]
+
+    private final class LazyMaterial: Sendable {
+        let material = AtomicLazyReference<KeyMaterial>()
+    }
 
     /// - Parameter record: Of a key as it is to be, if not as it is.
     init(_ record: KeyRecord, basis: AccessBasis, appliedIndex: UInt64 = 0, in inventory: KeyInventory) throws(APIError) {
         guard let name = ResourceName(arn: record.id.arn(in: inventory.store.scope)), let policy = try? Policy(stored: record.policy, for: .key)
         else { throw .internalFailure }
         (self.record, self.basis, self.appliedIndex, self.inventory, self.name, self.policy) = (record, basis, appliedIndex, inventory, name, policy)
+        materials = (0...record.newest.number).map { _ in LazyMaterial() }
     }
 
     fileprivate convenience init(_ found: FoundKey, in inventory: KeyInventory) throws(APIError) {
@@ -108,10 +112,10 @@ package final class LoadedKey: Sendable {
     package func material(_ generation: KeyGeneration? = nil) throws(APIError) -> KeyMaterial {
         try requireEnabled()
         let generation = generation ?? record.newest
-        if let known = materials.withLock({ $0[generation.number] }) { return known }
+        let slot = materials.indices.contains(generation.number) ? materials[generation.number] : nil
+        if let known = slot?.material.load() { return known }
         guard let material = try store.ask({ try $0.material(generation) }) else { throw .invalidCiphertext }
-        materials.withLock { $0[generation.number] = material }
-        return material
+        return slot?.material.storeIfNil(material) ?? material
     }
 
     func aliases() throws(APIError) -> [String] { try inventory.aliases(of: id, basis) }

@@ -38,9 +38,9 @@ extension StateStore {
     package func protection(of address: SecretAddress) throws -> SecretProtection? {
         try environment.read { txn in
             let found = try record(address.key, in: txn)
-            guard let record = try found ?? firstSecret(in: txn) else { return nil }
-            let protection = try protection(of: record, in: txn)
-            return found != nil && (address.suffix == nil || address.suffix == record.suffix) ? protection : nil
+            guard let read = try found ?? firstSecretRow(in: txn).flatMap({ try record(row: $0, in: txn) }) else { return nil }
+            let protection = try protection(of: read, in: txn)
+            return found != nil && (address.suffix == nil || address.suffix == read.suffix) ? protection : nil
         }
     }
 
@@ -61,13 +61,13 @@ extension StateStore {
         return nil
     }
 
-    private func firstSecret(in txn: borrowing ReadTransaction) throws -> SecretRecord? {
+    func firstSecretRow(in txn: borrowing ReadTransaction) throws -> [UInt8]? {
         var row: [UInt8]?
         try tables.secrets.raw.forEach(in: txn) { key, _ in
             row = key.withUnsafeBytes { [UInt8]($0) }
             return .stop
         }
-        return try row.flatMap { row in try record(row: row, in: txn) }
+        return row
     }
 
     /// Whether any secret has a policy of its own, in the state that everything up to `appliedIndex` has led to.

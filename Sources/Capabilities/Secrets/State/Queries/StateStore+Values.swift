@@ -19,64 +19,61 @@ package struct StoredValue: Equatable, Sendable {
     /// Days of the last reads so far, for ``AccessRecorder``.
     package var secretLastAccessedDay: UTCDay?
     package var versionLastAccessedDay: UTCDay?
-    /// Where it lies, for the next read of it.
-    package var location: ValueLocation
-}
-
-/// Where a read found a value. As long as the secret's record has the same revision, the same question has the same answer.
-package struct ValueLocation: Hashable, Sendable {
-    fileprivate let row: [UInt8]
-    fileprivate let revision: UInt64
-    fileprivate let valueKey: [UInt8]
-    fileprivate let ciphertextByteCount: Int
 }
 
 extension StateStore {
-    /// Lends the ciphertext of a value that was read before. Two look-ups; nothing is opened or decoded.
-    ///
-    /// - Returns: nil, without calling `body`, when the record of the secret has changed since, or is gone.
-    package func withCiphertext<Result>(at location: ValueLocation, _ body: (RawSpan) throws -> Result) throws -> Result? {
-        try environment.read { txn in
-            guard let sealed = try tables.secrets.raw.get(location.row.span.bytes, in: txn),
-                keyring.recordRevision(sealed) == location.revision
-            else { return nil }
-            guard let row = try tables.values.raw.get(location.valueKey.span.bytes, in: txn), row.byteCount > location.ciphertextByteCount else {
-                throw StoreError.corrupted(table: tables.values.name)
-            }
-            return try body(row.extracting(last: location.ciphertextByteCount))
-        }
-    }
-
-    /// The value of a version: what GetSecretValue reads. One look-up of the record and one of the value.
+    /// The value of a version, for the server's own use.
     ///
     /// - Returns: The value, or why there is none, in the order existence, state, version.
     package func value(at address: SecretAddress, _ selector: VersionSelector) throws -> Result<StoredValue, StoreFailure> {
+        try value(at: address, selector) { _ in true }
+    }
+
+    /// The same for a client: what GetSecretValue reads. The secret's row is opened once, for the decision and for the answer.
+    ///
+    /// - Parameter isAllowed: Gets what protects the secret in this snapshot; nil if there is no such secret. Until then both cases take
+    ///   as long: see ``protection(of:)``. A secret that is not allowed counts as not found.
+    func value(
+        at address: SecretAddress, _ selector: VersionSelector, if isAllowed: (SecretProtection?) -> Bool
+    ) throws -> Result<StoredValue, StoreFailure> {
         try environment.read { txn in
-            let key = StateKeys.secret(address.key)
-            guard let sealed = try tables.secrets.raw.get(key.span.bytes, in: txn) else { return .failure(.secretNotFound) }
-            let row = try keyring.openRecord(sealed, table: tables.secrets.name, key: key.span.bytes)
-            guard let revision = keyring.recordRevision(sealed) else { throw StoreError.corrupted(table: tables.secrets.name) }
-            let selection = try decode(tables.secrets) { try VersionSelection(decoding: row.span.bytes, selector) }
-            let head = selection.head
-            guard head.key == address.key, address.suffix == nil || address.suffix == head.suffix else { return .failure(.secretNotFound) }
-            guard head.deletion == nil else { return .failure(.secretMarkedForDeletion) }
-            guard let version = try selection.version ?? deprecatedVersion(selector.id, of: head, in: txn) else {
-                return .failure(selector.id.map { .versionNotFound($0) } ?? .labelNotFound(selector.label ?? .current))
+            let found = try selection(row: StateKeys.secret(address.key).span.bytes, selector, expecting: address.key.name, in: txn)
+            let read = try found ?? firstSecretRow(in: txn).flatMap { try selection(row: $0.span.bytes, selector, expecting: nil, in: txn) }
+            let protection = try read.map { try self.protection(of: $0.head, in: txn) }
+            guard let found, found.head.key == address.key, address.suffix == nil || address.suffix == found.head.suffix else {
+                _ = isAllowed(nil)
+                return .failure(.secretNotFound)
             }
-            if let label = selector.label, !version.labels.contains(label) { return .failure(.labelNotOnVersion) }
-            guard let bytes = try tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn) else {
-                throw StoreError.corrupted(table: tables.values.name)
-            }
-            let value = try decode(tables.values) { try ValueRow.value(decoding: bytes) }
-            let location = ValueLocation(
-                row: key.array, revision: revision, valueKey: StateKeys.number(version.valueNumber).array, ciphertextByteCount: value.ciphertext.count)
-            return .success(
-                StoredValue(
-                    arn: scope.arn(account: head.account, head.reference), versionID: version.id, labels: version.labels,
-                    createdAt: version.createdAt, kind: version.kind, kmsKeyID: head.kmsKeyID, hasOwnKey: head.hasOwnKey, value: value,
-                    secretLastAccessedDay: head.lastAccessedDay, versionLastAccessedDay: version.lastAccessedDay,
-                    location: location))
+            return isAllowed(protection) ? try value(of: found, selector, in: txn) : .failure(.secretNotFound)
         }
+    }
+
+    private func selection(
+        row key: RawSpan, _ selector: VersionSelector, expecting name: SecretName?, in txn: borrowing ReadTransaction
+    ) throws -> VersionSelection? {
+        let table = tables.secrets
+        guard let row = try open(table, key: key, in: txn) else { return nil }
+        do { return try VersionSelection(decoding: row.span.bytes, selector, expecting: name) } catch {
+            throw StoreError.corrupted(table: table.name)
+        }
+    }
+
+    private func value(
+        of selection: VersionSelection, _ selector: VersionSelector, in txn: borrowing ReadTransaction
+    ) throws -> Result<StoredValue, StoreFailure> {
+        let (head, table) = (selection.head, tables.values)
+        guard head.deletion == nil else { return .failure(.secretMarkedForDeletion) }
+        guard let version = try selection.version ?? deprecatedVersion(selector.id, of: head, in: txn) else {
+            return .failure(selector.id.map { .versionNotFound($0) } ?? .labelNotFound(selector.label ?? .current))
+        }
+        if let label = selector.label, !version.labels.contains(label) { return .failure(.labelNotOnVersion) }
+        guard let bytes = try table.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn), let value = try? ValueRow.value(decoding: bytes)
+        else { throw StoreError.corrupted(table: table.name) }
+        return .success(
+            StoredValue(
+                arn: arn(of: head), versionID: version.id, labels: version.labels, createdAt: version.createdAt, kind: version.kind,
+                kmsKeyID: head.kmsKeyID, hasOwnKey: head.hasOwnKey, value: value, secretLastAccessedDay: head.lastAccessedDay,
+                versionLastAccessedDay: version.lastAccessedDay))
     }
 
     private func deprecatedVersion(_ id: VersionID?, of head: SecretRecord, in txn: borrowing ReadTransaction) throws -> SecretVersion? {

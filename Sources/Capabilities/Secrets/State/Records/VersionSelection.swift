@@ -15,18 +15,23 @@ package struct VersionSelector: Hashable, Sendable {
     }
 }
 
-/// The head of a record and the one version that a read asks for, decoded without the description, the tags and the other versions.
+/// The head of a record and the one version that a read asks for, decoded without the description and the other versions.
 /// A deprecated version is not there, but what it is found by.
 struct VersionSelection {
-    /// Without description, type, tags and versions; with ``SecretRecord/others`` if no version with a label is the one.
+    /// Without description and versions; with ``SecretRecord/others`` if no version with a label is the one.
     var head: SecretRecord
     /// The version by id, or by label if no id was asked for; nil if there is none.
     var version: SecretVersion?
 
-    init(decoding bytes: RawSpan, _ selector: VersionSelector) throws(DecodingFailure) {
+    /// - Parameter name: The secret's, if it is known: its text is used again.
+    init(decoding bytes: RawSpan, _ selector: VersionSelector, expecting name: SecretName? = nil) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            var selection = VersionSelection(head: try reader.recordHead())
-            try reader.skipDescriptionTypeAndTags()
+            var selection = VersionSelection(head: try reader.recordHead(expecting: name))
+            if try reader.flag() { try reader.skipField(max: Limits.descriptionBytesMax) }
+            selection.head.type = try reader.optionalText(max: Limits.typeBytesMax)
+            selection.head.tags = try reader.optional { reader throws(DecodingFailure) in
+                try reader.list(max: Limits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
+            }
             let count = try reader.count(max: Limits.labelsPerSecretInAllMax)
             for _ in 0..<count {
                 let length = try reader.count(max: SecretVersion.encodedBytesMax)
@@ -47,17 +52,6 @@ struct VersionSelection {
 }
 
 extension ByteReader {
-    fileprivate mutating func skipDescriptionTypeAndTags() throws(DecodingFailure) {
-        if try flag() { try skipField(max: Limits.descriptionBytesMax) }
-        if try flag() { try skipField(max: Limits.typeBytesMax) }
-        guard try flag() else { return }
-        let count = try count(max: Limits.tagsPerSecretMax)
-        for _ in 0..<count {
-            try skipField(max: Limits.tagKeyBytesMax)
-            try skipField(max: Limits.tagValueBytesMax)
-        }
-    }
-
     /// Whether the version that begins here is the one asked for.
     fileprivate mutating func isAtVersion(_ selector: VersionSelector) throws(DecodingFailure) -> Bool {
         if let id = selector.id { return try fieldEquals(id.rawValue, max: Limits.versionIDBytesMax) }
