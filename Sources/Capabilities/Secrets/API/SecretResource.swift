@@ -69,16 +69,19 @@ final class SecretResource: CapabilityResource {
         }
         let directory = call.services.identities
         var call = call
-        if !claim.isReadOnly, address.key.account != call.account, let owner = try directory.current(address.key.account) {
-            call.state.permit?.accounts.append(owner.basis)
+        if !claim.isReadOnly, address.key.account != call.account {
+            // A node that is behind may not know the owner yet, and the permit must name it.
+            if claim.isOptimistic { throw .accessChanged }
+            if let owner = try directory.current(address.key.account) { call.state.permit?.accounts.append(owner.basis) }
         }
-        return try call.awsErrors { [call] () throws(StateFailure) in
-            try call.state.read(address.key) { store in try store.protection(of: address) }
+        return try call.awsErrors { [call] () throws(StateFailure) -> Reply<SecretProtection?> in
+            if claim.isOptimistic { return .now(try call.state.cluster.query { store in try store.protection(of: address) }) }
+            return try call.state.read(address.key) { store in try store.protection(of: address) }
         }.map { [call, id] found throws(APIError) in
             var call = call
             if !claim.isReadOnly { call.state.permit?.protection = found?.fingerprint }
             // Nothing but a policy of the secret's own can keep the root of its account from it.
-            if call.principal.hasRootKey, address.key.account == call.account, found?.policy == nil { call.state.permit = nil }
+            if call.principal.hasRootKey, !claim.isOptimistic, address.key.account == call.account, found?.policy == nil { call.state.permit = nil }
             let resource = try call.decide(about: found, at: address, id: id) { resource throws(APIError) in
                 try claim.require(of: rights, on: resource, call)
             }

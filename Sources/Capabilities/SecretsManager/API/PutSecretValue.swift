@@ -8,6 +8,7 @@ internal import State
 /// PutSecretValue (behaviour 3.7, labels 2.7).
 enum PutSecretValue: SecretOperation {
     static let name = "PutSecretValue"
+    static let isOneProposal = true
 
     struct Input: SecretInput {
         let secretID: String

@@ -11,6 +11,8 @@ package struct Claim: Sendable {
     /// See ``Operation/condition(_:of:)``.
     var condition: @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
     package let isReadOnly: Bool
+    /// Whether the decision may go by this node's state as it is, without any wait. The call's ``Permit`` must then name all that it went by.
+    package fileprivate(set) var isOptimistic = false
 
     /// Decides about the call's ``Call/resource``, and about what the other rights name.
     ///
@@ -34,7 +36,7 @@ package struct Claim: Sendable {
 /// names what it was allowed by, without which it is not done. If that has changed there is another try.
 struct Attempt<Value: Sendable>: Sendable {
     let authorizer: Authorizer
-    let claim: Claim
+    var claim: Claim
     let call: Call
     /// Takes the call with what it was allowed by.
     let body: @Sendable (Call) throws(APIError) -> Reply<Value>
@@ -58,6 +60,24 @@ struct Attempt<Value: Sendable>: Sendable {
                     return try again(insteadOf: denial)
                 }
             }
+        }
+    }
+
+    /// For an ``Operation/isOneProposal``. A first try waits for nothing: `apply` refuses its write if the decision was outdated.
+    ///
+    /// Only a success is checked that way. A refusal may come from an old state, or tell something to a caller who has lost the right, so the
+    /// answer is then that of ``run()``.
+    func runOptimistically() throws(APIError) -> Reply<Value> {
+        @Sendable func carefully(after error: APIError) throws(APIError) -> Reply<Value> {
+            guard error == .accessChanged || !error.isOwnFault else { throw error }
+            return try run()
+        }
+        var first = self
+        first.claim.isOptimistic = true
+        do throws(APIError) {
+            return try first.decide(call).flatMap(body).recover { try carefully(after: APIError($0)) }
+        } catch {
+            return try carefully(after: error)
         }
     }
 
@@ -103,6 +123,9 @@ struct Attempt<Value: Sendable>: Sendable {
 }
 
 extension APIError {
+    /// Our own faults tell nothing, and after them nobody knows whether a write was done.
+    fileprivate var isOwnFault: Bool { code.wire.status >= 500 }
+
     /// Whether a call failed because what was decided about it does not hold any more. It has done nothing then.
     fileprivate func isOutdated(for call: Call) -> Bool {
         if self == .accessChanged { return true }
@@ -116,8 +139,7 @@ extension Result where Failure == APIError {
     fileprivate func tells(isRead: Bool) -> Bool {
         switch self {
         case .success: isRead
-        // Our own faults tell nothing, and after them nobody knows whether a write was done.
-        case .failure(let error): error.code.wire.status < 500
+        case .failure(let error): !error.isOwnFault
         }
     }
 }

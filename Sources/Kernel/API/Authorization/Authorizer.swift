@@ -46,7 +46,8 @@ package struct Authorizer: Sendable {
         if isUnlimited(call, on: task.resource) { return try performAsRoot(task, call) }
         let claim = Claim(
             action: call.endpoint.right, others: task.alsoNeeds, condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
-        return try Attempt(authorizer: self, claim: claim, call: call, body: task.perform).run()
+        let attempt = Attempt(authorizer: self, claim: claim, call: call, body: task.perform)
+        return try call.endpoint.operation.isOneProposal ? attempt.runOptimistically() : attempt.run()
     }
 
     /// No policy has a say, but the key may have been disabled while this node was behind.

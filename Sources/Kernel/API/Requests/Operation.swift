@@ -50,6 +50,10 @@ package protocol Operation: SendableMetatype {
     /// Whether the operation changes nothing, so that its callers may ask for a ``StaleRead``.
     static var isReadOnly: Bool { get }
 
+    /// Whether it succeeds only by the outcome of one proposal, and has changed nothing when it is refused. Then `apply` checks the ``Permit`` of
+    /// each success, so the call needs no read barrier: see ``Claim/isOptimistic``.
+    static var isOneProposal: Bool { get }
+
     /// Whether a GET with everything in its query may ask for it, so that the signed URL can be handed on as a token.
     static var mayBePresigned: Bool { get }
 
@@ -74,6 +78,7 @@ extension Operation {
     package static var decidesItself: Bool { false }
     package static var isUnsigned: Bool { false }
     package static var isReadOnly: Bool { false }
+    package static var isOneProposal: Bool { false }
     package static var mayBePresigned: Bool { false }
     package static var isRecordedAsRead: Bool {
         ["Get", "BatchGet", "Simulate", "List", "Describe", "Validate", "Lookup"].contains(where: name.hasPrefix)

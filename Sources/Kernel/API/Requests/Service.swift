@@ -8,7 +8,7 @@ internal import JSON
 package struct Service: Sendable {
     /// How the calls of a service that change the state are let in.
     package enum Writes: Sendable {
-        /// Each waits for the read barrier, and is decided behind it.
+        /// Each waits for the read barrier, and is decided behind it, unless it is an ``Operation/isOneProposal``.
         case behindBarrier
         /// The same, but a write of the root does not wait: it names the account as this node knows it, and `apply` refuses it if that is old.
         case optimistic

@@ -1,0 +1,104 @@
+"""PutSecretValue is first decided by what its node knows. A node that is behind must answer as one that is not."""
+from __future__ import annotations
+
+import signal
+
+import pytest
+
+from support.cluster import Cluster
+from support.functions import policy
+from support.keys import let, user
+from support.node import new_token, new_value, with_options
+
+pytestmark = pytest.mark.about("secrets", "iam")
+
+PUT = "secretsmanager:PutSecretValue"
+ALLOWED = policy({"Effect": "Allow", "Action": PUT, "Resource": "*", "Condition": {"Null": {"aws:ResourceTag/frozen": "true"}}})
+DENIED = "AccessDeniedException"
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    made = Cluster(tmp_path_factory.mktemp("writers"))
+    try:
+        yield made.start()
+    finally:
+        made.end()
+
+
+class Writer:
+    """A user who may write to a secret, through a follower that misses what happens meanwhile."""
+
+    def __init__(self, cluster, name):
+        leader, (self.follower, _) = cluster.leader_and_others()
+        self.sm, self.iam, self.name = leader.client(), leader.client(service="iam"), name
+        ann = user(leader)
+        self.arn, self.user, self.key = ann.arn, ann.arn.rpartition("/")[2], ann.credentials["AccessKeyId"]
+        self.signer = with_options(leader.signer, access_key_id=self.key, secret_access_key=ann.credentials["SecretAccessKey"])
+        self.allow()
+        self.create()
+
+    def allow(self):
+        self.iam.put_user_policy(UserName=self.user, PolicyName="write", PolicyDocument=ALLOWED)
+
+    def create(self):
+        self.sm.create_secret(Name=self.name, SecretString=new_value())
+
+    def delete(self):
+        self.sm.delete_secret(SecretId=self.name, ForceDeleteWithoutRecovery=True)
+
+    def put_after(self, *changes):
+        """The request waits in the socket of the stopped follower, beside the news of the changes. Returns "ok" or the error's code."""
+        # A list makes the follower show all that was before.
+        self.follower.client().list_secrets(MaxResults=1)
+        self.token = new_token()
+        members = {"SecretId": self.name, "SecretString": new_value(), "ClientRequestToken": self.token}
+        with self.follower.connect() as connection:
+            self.follower.process.send_signal(signal.SIGSTOP)
+            try:
+                for change in changes:
+                    change()
+                connection.send(self.follower.sign("PutSecretValue", members, by=self.signer).render())
+            finally:
+                self.follower.process.send_signal(signal.SIGCONT)
+            answer = connection.read_answer()
+        return "ok" if answer.status == 200 else answer.code
+
+    def is_written(self):
+        return self.token in {row["VersionId"] for row in self.sm.list_secret_version_ids(SecretId=self.name)["Versions"]}
+
+
+@pytest.mark.parametrize("way", ["identity policy", "tag", "resource policy"])
+def test_a_right_ends_and_begins_at_once(cluster, name, way):
+    ann = Writer(cluster, name)
+    denial = policy({**let(ann.arn, PUT), "Effect": "Deny"})
+    revoke, grant = {
+        "identity policy": (lambda: ann.iam.delete_user_policy(UserName=ann.user, PolicyName="write"), ann.allow),
+        "tag": (
+            lambda: ann.sm.tag_resource(SecretId=name, Tags=[{"Key": "frozen", "Value": "yes"}]),
+            lambda: ann.sm.untag_resource(SecretId=name, TagKeys=["frozen"])),
+        "resource policy": (
+            lambda: ann.sm.put_resource_policy(SecretId=name, ResourcePolicy=denial), lambda: ann.sm.delete_resource_policy(SecretId=name)),
+    }[way]
+    for _ in range(3):
+        assert (ann.put_after(revoke), ann.is_written()) == (DENIED, False)
+        assert (ann.put_after(grant), ann.is_written()) == ("ok", True)
+
+
+def test_a_key_ends_at_once(cluster, name):
+    ann = Writer(cluster, name)
+    answer = ann.put_after(lambda: ann.iam.update_access_key(UserName=ann.user, AccessKeyId=ann.key, Status="Inactive"))
+    assert (answer, ann.is_written()) == ("UnrecognizedClientException", False)
+
+
+def test_the_write_goes_to_the_secret_that_has_the_name_now(cluster, name):
+    ann = Writer(cluster, name)
+    assert (ann.put_after(ann.delete, ann.create), ann.is_written()) == ("ok", True)
+    assert ann.put_after(ann.delete) == "ResourceNotFoundException"
+    assert (ann.put_after(ann.create), ann.is_written()) == ("ok", True)
+
+
+def test_who_has_lost_the_right_does_not_learn_that_the_secret_is_missing(cluster, name):
+    ann = Writer(cluster, name)
+    ann.delete()
+    assert ann.put_after(lambda: ann.iam.delete_user_policy(UserName=ann.user, PolicyName="write")) == DENIED
