@@ -140,6 +140,22 @@ struct RaceTests {
         #expect(try await service.call("PutSecretValue", ["SecretId": "t", "SecretString": "v", "ClientRequestToken": newToken()]).refusal.status == 503)
     }
 
+    @Test func `a user's new value needs no barrier, and every refusal does`() async throws {
+        let holder = Held()
+        let service = try TestService { inner in holder.keep(InterposedLog(inner)) }
+        try await service.create("s")
+        let (writer, stranger) = (try await service.makeUser("w", policy: Document.everything), try await service.makeUser("x"))
+        let log = try #require(holder.log.withLock { $0 })
+        await withCheckedContinuation { continuation in service.log.applier.whenEverythingIsVisible { continuation.resume() } }
+        log.barrierFailure.withLock { $0 = .unavailable }
+        let token = newToken()
+        // The last two: a secret that is missing, and a token that `apply` finds used.
+        for (caller, name, value, status) in [(writer, "s", "a", 200), (stranger, "s", "a", 503), (writer, "t", "a", 503), (writer, "s", "b", 503)] {
+            let answer = try await service.call("PutSecretValue", ["SecretId": name, "SecretString": value, "ClientRequestToken": token], as: caller)
+            #expect(answer.status == status)
+        }
+    }
+
     @Test func `every read sees every write that was answered before it`() async throws {
         let service = try TestService()
         try await service.create("s", "0")

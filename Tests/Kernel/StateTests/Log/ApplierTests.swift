@@ -58,6 +58,17 @@ struct ApplierTests {
         #expect(visibility.visibleIndex == 5)
     }
 
+    @Test("among many changes, exactly their readers wait")
+    func manyChanges() throws {
+        let visibility = Visibility(visibleIndex: 0)
+        let keys = try (0..<8_000).map { try key("secret-\($0)").resource }
+        // So many that some share a slot, also with those of the transaction before.
+        for (index, key) in zip(UInt64(1)..., keys[..<2_000]) { visibility.applied(index, touching: key) }
+        visibility.committed()
+        for (index, key) in zip(UInt64(2_001)..., keys[2_000..<4_000]) { visibility.applied(index, touching: nil, [key]) }
+        #expect(keys.indices.filter { !visibility.isVisible(keys[$0]) } == Array(2_000..<4_000))
+    }
+
     @Test("a full disk tells those who would rather know than wait; the others wait on")
     func stalledReaders() throws {
         let visibility = Visibility(visibleIndex: 4)
