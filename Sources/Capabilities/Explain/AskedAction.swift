@@ -81,7 +81,7 @@ struct AskedAction {
 
     var isAboutSecrets: Bool { service == Service.secretsManager.name }
     /// Whether it is done to a secret that must be named.
-    var needsSecret: Bool { operation is any SecretOperation.Type }
+    var needsSecret: Bool { operation is any SecretNaming.Type }
     /// Whether policies can allow it on `*` only.
     var isGeneral: Bool { service != Service.lambda.name && operation.map { Self.general.contains($0.name) } ?? false }
     /// Whether it always reads or writes a value.

@@ -35,7 +35,7 @@ struct AccessSurvey {
         (facts, directory) = (services.identities.facts(of: stored), PartyDirectory(services: services, account: account))
         (self.record, self.onlyAccount) = (record, onlyAccount)
         let names = services.offered.flatMap { service in
-            service.operations.filter { $0 is any SecretOperation.Type && ($0 is GetSecretValue.Type || !$0.isReadOnly && !$0.isRecordedAsRead) }
+            service.operations.filter { $0 is any SecretNaming.Type && ($0 is GetSecretValue.Type || !$0.isReadOnly && !$0.isRecordedAsRead) }
                 .map { "\(service.name):\($0.action)" }
         }
         actions = try Set(names).sorted().map { try AskedAction($0, on: "*", among: services.offered) }

@@ -1,18 +1,19 @@
 package import API
+package import Crypto
 package import JSON
-internal import Keyring
+package import Keyring
 package import NIOCore
 package import Policies
 package import State
 
 /// GetSecretValue (behaviour 3.2): the hot path.
-package enum GetSecretValue: ReadOperation {
+package enum GetSecretValue: ReadOperation, SecretNaming {
     package typealias Output = ByteBuffer
 
     package static let name = "GetSecretValue"
 
-    package struct Input: InputStructure {
-        let secretID: String
+    package struct Input: SecretInput {
+        package let secretID: String
         let selector: VersionSelector
 
         package init(reading members: inout Members) {
@@ -25,21 +26,17 @@ package enum GetSecretValue: ReadOperation {
         init(secretID: String, _ selector: VersionSelector) { (self.secretID, self.selector) = (secretID, selector) }
     }
 
-    package static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
-        .secret(try call.target(input.secretID), id: input.secretID)
-    }
-
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.selector.condition(key) }
 
     package static func key(of input: Input, _ call: Call) -> ResourceKey? { call.secret.address?.key.resource }
 
     package static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
         let stored = try call.allowedValue(of: call.secret, id: input.secretID, input.selector, rights)
-        var json = JSONWriter(capacity: stored.answerByteCountHint)
+        var json = JSONWriter(capacity: answerByteCountHint(name: stored.arn.name.rawValue, valueByteCount: stored.value.ciphertext.count))
         json.beginObject()
-        stored.writeHead(to: &json)
+        json.beginValue(arn: stored.arn.description, name: stored.arn.name.rawValue, versionID: stored.versionID.rawValue, stored.kind)
         try call.write(stored, to: &json)
-        stored.writeTail(to: &json)
+        json.endValue(labels: stored.labels, createdAt: stored.createdAt)
         json.endObject()
         return json.finish()
     }
@@ -62,37 +59,51 @@ extension Action {
 
 /// A value with its version, as GetSecretValue answers: an entry of BatchGetSecretValue's answer.
 package struct SecretValueOutput: OutputStructure {
-    private let value: OpenValue
-
-    package init(_ value: OpenValue) { self.value = value }
+    package let arn: String
+    package let name: String
+    package let versionID: String
+    package let kind: ValueKind
+    package let value: SecretBytes
+    /// Sorted; empty for a version without labels, whose VersionStages are absent.
+    package let labels: [StagingLabel]
+    /// Of the version, not of the secret.
+    package let createdAt: Timestamp
 
     package func write(to json: inout JSONWriter) {
-        value.stored.writeHead(to: &json)
-        switch value.stored.kind {
-        case .string: json.string(value.bytes)
-        case .binary: json.base64(value.bytes)
+        json.beginValue(arn: arn, name: name, versionID: versionID, kind)
+        switch kind {
+        case .string: json.string(value)
+        case .binary: json.base64(value)
         }
-        value.stored.writeTail(to: &json)
+        json.endValue(labels: labels, createdAt: createdAt)
     }
 
-    package var capacityHint: Int { value.stored.answerByteCountHint }
+    package var capacityHint: Int { answerByteCountHint(name: name, valueByteCount: value.count) }
 }
 
-extension StoredValue {
-    /// What stands before the value.
-    fileprivate func writeHead(to json: inout JSONWriter) {
-        json.member("ARN", arn.description)
-        json.member("Name", arn.name.rawValue)
-        json.member("VersionId", versionID.rawValue)
-        json.name(kind == .string ? "SecretString" as StaticString : "SecretBinary")
+extension SecretValueOutput {
+    package init(_ value: OpenValue) {
+        let stored = value.stored
+        self.init(
+            arn: stored.arn.description, name: stored.arn.name.rawValue, versionID: stored.versionID.rawValue, kind: stored.kind, value: value.bytes,
+            labels: stored.labels, createdAt: stored.createdAt)
+    }
+}
+
+/// Room for the value as base64, and for a text in which one character in three needs an escape; more makes the buffer grow once.
+private func answerByteCountHint(name: String, valueByteCount: Int) -> Int { 288 + 2 * name.utf8.count + valueByteCount / 3 * 4 }
+
+extension JSONWriter {
+    /// The members before the value, and the value's name.
+    fileprivate mutating func beginValue(arn: String, name: String, versionID: String, _ kind: ValueKind) {
+        member("ARN", arn)
+        member("Name", name)
+        member("VersionId", versionID)
+        self.name(kind == .string ? "SecretString" as StaticString : "SecretBinary")
     }
 
-    /// What stands behind the value. The date is that of the version, not of the secret.
-    fileprivate func writeTail(to json: inout JSONWriter) {
-        if !labels.isEmpty { json.member("VersionStages", texts: labels) }
-        json.member("CreatedDate", createdAt)
+    fileprivate mutating func endValue(labels: [StagingLabel], createdAt: Timestamp) {
+        if !labels.isEmpty { member("VersionStages", texts: labels) }
+        member("CreatedDate", createdAt)
     }
-
-    /// Room for the value as base64, and for a text in which one character in three needs an escape; more makes the buffer grow once.
-    fileprivate var answerByteCountHint: Int { 288 + 2 * arn.name.rawValue.utf8.count + value.ciphertext.count / 3 * 4 }
 }

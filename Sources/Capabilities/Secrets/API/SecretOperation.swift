@@ -1,7 +1,12 @@
 package import API
 
-/// An operation on one secret that is there.
-package protocol SecretOperation: Operation where Input: SecretInput {
+/// An operation whose input names one secret.
+package protocol SecretNaming: Operation where Input: SecretInput {
+    associatedtype Input
+}
+
+/// An operation on one secret that is there, which the ``Authorizer`` decides about.
+package protocol SecretOperation: SecretNaming {
     associatedtype Input
     associatedtype Output
 
@@ -13,10 +18,12 @@ package protocol SecretInput: InputStructure {
     var secretID: String { get }
 }
 
-extension SecretOperation {
+extension SecretNaming {
     package static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         .secret(try call.target(input.secretID), id: input.secretID)
     }
+}
 
+extension SecretOperation {
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> { try run(input, on: call.secret, call) }
 }
