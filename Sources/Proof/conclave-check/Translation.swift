@@ -26,8 +26,8 @@ struct Translation {
             let initial = lines.first { $0.op == "initial" }?.result?.holders ?? [:]
             let names = LabelNames(lines)
             let operations = try calls.map { line throws(HistoryProblem) in try operation(line, try Self.labels(line, names)) }
-            return check(
-                LabelModel(initial: names.holders(initial)), operations, kind: model, key: key, stepCountMax: stepCountMax) { _ in .unknown }
+            let labels = LabelModel(initial: names.holders(initial))
+            return check(labels, operations, kind: model, key: key, stepCountMax: stepCountMax) { _ in .unknown }
         case .parameter:
             let operations = try calls.map { line throws(HistoryProblem) in try operation(line, try Self.parameter(line)) }
             return check(ParameterModel(), operations, kind: model, key: key, stepCountMax: stepCountMax) { input in

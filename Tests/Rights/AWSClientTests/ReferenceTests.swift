@@ -39,10 +39,25 @@ struct ReferenceTests {
 
     @Test(arguments: [
         ("", "does not begin"), ("#a", "does not begin"), ("a b", "does not begin"), ("a#", "no member"), ("a:b:c:d:e", "too many colons"),
-        ("arn:aws:ssm:eu-central-1:123456789012:parameter/a", "not the ARN of a secret"), ("arn:aws:secretsmanager", "not the ARN of a secret"),
+        ("arn:aws:kms:eu-central-1:123456789012:key/a", "not the ARN of a secret"), ("arn:aws:secretsmanager", "not the ARN of a secret"),
+        ("ssm:", "no name of a parameter"), ("ssm:a/b", "begins with a slash"), ("ssm:/a/", "no name of a parameter"), ("ssm:/a#", "no member"),
+        ("ssm:/a:", "one version or label"), ("ssm:/a:1:2", "one version or label"), ("ssm:/aws/reference/secretsmanager/a", "stands for a secret"),
+        ("arn:aws:ssm:eu-central-1:123456789012:document/a", "not the ARN of a parameter"), ("ssm:arn:aws:ssm", "not the ARN of a parameter"),
     ])
     func mistakes(text: String, cause: String) {
         #expect(#expect(throws: Objection.self) { try Reference.read(text) }?.reason.contains(cause) == true)
+    }
+
+    @Test(arguments: ["a", "/a", "/a/b-c", "arn", "arn:aws:ssm:eu-central-1:123456789012:parameter/a/b"])
+    func parameters(id: String) throws {
+        for (ending, secret) in [
+            ("", Reference(id: id)), (":3", Reference(id: id, versionID: "3")), (":live#a:b", Reference(id: id, member: "a:b", stage: "live")),
+        ] {
+            var expected = secret
+            expected.source.kind = .parameter
+            #expect(try Reference.read("ssm:" + id + ending) == expected && expected.description == "ssm:" + id + ending)
+            if id.hasPrefix("arn:") { #expect(try Reference.read(id + ending) == expected) }
+        }
     }
 
     @Test func cloudFormation() throws {
