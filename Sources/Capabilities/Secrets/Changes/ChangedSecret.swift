@@ -1,9 +1,9 @@
-internal import ByteCodec
+package import ByteCodec
 internal import LMDB
 package import State
 
 /// A secret after its last change, with all that decides who may hear of it. It has no value.
-package struct ChangedSecret: Equatable, Sendable {
+package struct ChangedSecret: ChangedResource {
     package struct Version: Equatable, Sendable {
         package var id: VersionID
         package var labels: [StagingLabel]
@@ -11,7 +11,8 @@ package struct ChangedSecret: Equatable, Sendable {
         var keyReference: String
     }
 
-    /// Of the entry of the log that made the change.
+    package static var removals: TableDescription { .removals }
+
     package var index: UInt64
     package var changedAt: Timestamp
     /// Scheduled for deletion, or removed.
@@ -23,6 +24,7 @@ package struct ChangedSecret: Equatable, Sendable {
     package var versions: [Version]
 
     package var arn: SecretARN { protection.arn }
+    package var resource: ResourceKey { SecretKey(account: arn.account, name: arn.name).resource }
 }
 
 extension StateStore {
@@ -45,7 +47,7 @@ extension StateStore {
 extension ChangedSecret {
     private static let format: UInt8 = 1
 
-    func encode(to writer: inout some ByteWriter) {
+    package func encode(to writer: inout [UInt8]) {
         writer.write(Self.format)
         writer.write(index)
         writer.write(changedAt)
@@ -61,7 +63,7 @@ extension ChangedSecret {
         }
     }
 
-    init(decodingRemoved bytes: RawSpan) throws(DecodingFailure) {
+    package init(decodingRemoved bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             let (index, time) = (try reader.number(UInt64.self), try reader.timestamp())

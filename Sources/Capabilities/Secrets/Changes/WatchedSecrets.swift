@@ -1,0 +1,69 @@
+package import ByteCodec
+package import LMDB
+package import State
+
+/// The secrets that somebody watches.
+package struct WatchedSecrets: WatchedResources {
+    package static var table: TableDescription { .secrets }
+
+    package let filter: ResourceFilter
+    /// Of the names that were given as whole ARNs alone.
+    private let suffixes: [ResourceKey: Set<ARNSuffix>]
+
+    /// - Parameter prefixes: Of names in that account.
+    package init(_ addresses: [SecretAddress], prefixes: [String], in account: AccountID) {
+        let prefixes = prefixes.map { ResourceKey(account: account, name: $0) }
+        let anySuffix = ResourceFilter(names: addresses.filter { $0.suffix == nil }.map(\.key.resource), prefixes: prefixes)
+        var suffixes: [ResourceKey: Set<ARNSuffix>] = [:]
+        for address in addresses where !anySuffix.matches(address.key.resource) {
+            if let suffix = address.suffix { suffixes[address.key.resource, default: []].insert(suffix) }
+        }
+        (filter, self.suffixes) = (ResourceFilter(names: addresses.map(\.key.resource), prefixes: prefixes), suffixes)
+    }
+
+    package static func key(of resource: ResourceKey) -> [UInt8]? {
+        SecretName(resource.name).map { StateKeys.secret(SecretKey(account: resource.account, name: $0)).array }
+    }
+
+    package static func keys(startingWith prefix: ResourceKey) -> [UInt8] { StateKeys.secrets(startingWith: prefix) }
+
+    package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> ChangedSecret? {
+        guard let record = try store.record(row: key, in: txn) else { return nil }
+        return try store.changedSecret(record, in: txn)
+    }
+
+    package func includes(_ removed: ChangedSecret) -> Bool { includes(removed.arn.reference, of: removed.arn.account) }
+
+    package func changeIndex(ofRow row: RawSpan) throws(DecodingFailure) -> UInt64? {
+        let head = try SecretRecord(decodingHead: row)
+        return includes(head.reference, of: head.account) ? head.changeIndex : nil
+    }
+
+    private func includes(_ secret: SecretReference, of account: AccountID) -> Bool {
+        let resource = SecretKey(account: account, name: secret.name).resource
+        return filter.matches(resource) && suffixes[resource]?.contains(secret.suffix) != false
+    }
+}
+
+extension StateStore {
+    /// Of each account, the secret that was removed first, if it has been remembered long enough.
+    func expiredRemovals(by time: Timestamp, limit: Int) throws -> [SecretARN] {
+        try expiredRemovals(of: ChangedSecret.self, by: time, limit: limit).map(\.arn)
+    }
+}
+
+/// What `apply` keeps for watchers.
+extension Transition {
+    /// By the state's level: a mutation that was proposed before the cluster reached the level may be applied after a cursor was issued.
+    func tracksChanges(in txn: borrowing WriteTransaction) throws -> Bool { try store.level(in: txn) >= .v0_9 }
+
+    /// Call it before the secret's rows are removed.
+    mutating func rememberRemoval(of record: SecretRecord, in txn: inout WriteTransaction) throws {
+        guard try tracksChanges(in: txn) else { return }
+        var removed = try store.changedSecret(record, in: txn)
+        (removed.index, removed.changedAt) = (index, mutation.at)
+        try remember(removed: removed, number: record.number, in: &txn)
+    }
+
+    mutating func forgetExpiredRemovals(in txn: inout WriteTransaction) throws { try forgetExpiredRemovals(of: ChangedSecret.self, in: &txn) }
+}
