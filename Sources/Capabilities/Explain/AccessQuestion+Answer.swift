@@ -91,7 +91,9 @@ extension AccessQuestion {
                 // As KMS answers about `*` and aliases.
                 if let value = key == .other("kms:calleraccount") ? .text(caller.principal.account) : KeyUse(context: nil).value(key) { return value }
             }
-            if key.comesWithRequest(makingSecret: action.makesSecret) { ownToRequests.insert(key) }
+            if key.comesWithRequest(makingSecret: action.makesSecret) || resource.guided?.requestKeys.contains(key) == true {
+                ownToRequests.insert(key)
+            }
             return nil
         }
         let given = try givenValues
@@ -109,6 +111,7 @@ extension AccessQuestion {
             reason: isLockoutExemption ? "The root of an account can always read and replace the policies of its secrets." : words.reason,
             decidedBy: isLockoutExemption ? nil : words.decidedBy, changes: isLockoutExemption ? [] : words.changes, notes: notes + words.slips,
             missingContext: ownToRequests.map(\.name).sorted(), statements: explanation.statements.map(words.statement))
+        if answer.allowed, let key = resource.guided?.key { return try keys.answer(answer, using: key, through: action.service) }
         guard answer.allowed, let address = resource.valueAddress else { return answer }
         return try keys.answer(answer, onValueAt: address, isRead: action.readsValue)
     }

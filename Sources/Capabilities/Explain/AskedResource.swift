@@ -3,7 +3,6 @@ internal import Access
 internal import IAM
 internal import Identities
 internal import KMS
-internal import ParameterStore
 internal import Policies
 internal import Rotation
 internal import Secrets
@@ -33,6 +32,8 @@ struct AskedResource {
     private(set) var alias: String?
     private var function: LambdaFunction?
     private var newSecretName: String?
+    /// What its service's ``ResourceGuide`` says.
+    private(set) var guided: GuidedResource?
     /// What refuses the call, whatever policies say.
     private(set) var obstacle: (reason: String, change: String)?
     /// What the same call needs on something else.
@@ -53,7 +54,9 @@ struct AskedResource {
             let thing = action.isAboutSecrets ? "secret" : "key"
             throw OperatorError("\(action.action.name) concerns no \(thing) in particular: ask with --resource '*'")
         }
-        if action.isAboutSecrets || action.needsSecret || Self.service(of: text) == Service.secretsManager.name {
+        if let guide = services.state.components(of: (any ResourceGuide).self).first(where: { $0.service == action.service }) {
+            self = AskedResource(try guide.resource(named: text, for: action.action, of: caller.account.basis.account))
+        } else if action.isAboutSecrets || action.needsSecret || Self.service(of: text) == Service.secretsManager.name {
             self = try Self.secret(text, for: action, by: caller, services)
         } else if action.service == Service.kms.name {
             // What is done to an alias is done to the alias itself.
@@ -83,8 +86,6 @@ struct AskedResource {
         resource.facts = facts
         if let owner = ResourceName(arn: text).flatMap({ AccountID($0.account) }), owner != caller.account.basis.account {
             resource.obstacle = ("No call reaches this in another account.", "Call as somebody of the account \(owner).")
-        } else if action.service == Service.parameterStore.name, let secret = text.firstRange(of: ":parameter/aws/reference/secretsmanager/") {
-            resource.dependency = ("secretsmanager:\(GetSecretValue.name)", String(text[secret.upperBound...]))
         }
         return resource
     }
@@ -136,12 +137,18 @@ struct AskedResource {
 
     /// What policies ask about it, apart from secrets.
     func value(_ key: ConditionKey) -> ContextValue? {
-        switch key {
+        if let value = guided?.conditions(key) { return value }
+        return switch key {
         case .resourceTag, .permissionsBoundary: facts?.condition(key) ?? function?.condition(key)
         case .known(.resourceAccount): .text(name.account)
         case .known(.secretName): newSecretName.map { .text($0) }
         default: nil
         }
+    }
+
+    private init(_ guided: GuidedResource) {
+        (name, text, self.guided) = (guided.name, guided.arn, guided)
+        (obstacle, dependency, note) = (guided.obstacle, guided.dependency, guided.note)
     }
 
     private init(_ secretFacts: SecretFacts) {

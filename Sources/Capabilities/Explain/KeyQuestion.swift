@@ -40,15 +40,31 @@ struct KeyQuestion {
         guard let key = try services.keys.key(name) else {
             return allowed.refused("The secret's KMS key is gone: \(name.notFound(in: store.scope))", "Give the secret another key, and a new value.")
         }
+        let use = KeyUse(secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName)
+        return try answer(allowed, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use, words: "the secret's key")
+    }
+
+    /// The same for a call of another service, which uses a key in the caller's name.
+    func answer(_ allowed: AccessAnswer, using needed: GuidedResource.Key, through service: String) throws -> AccessAnswer {
+        let name = try KeyName(needed.name, for: rights.basis.account, in: services.scope)
+        guard let key = try services.keys.key(name) else {
+            return allowed.refused(
+                "It needs \(needed.words), which is gone: \(name.notFound(in: services.scope))", "Write a value under another key.")
+        }
+        let via = KeyUse.Via(service, in: services.scope.region) { [pairs = needed.context] in EncryptionContext(pairs) }
+        return try answer(allowed, needing: [needed.action], on: key, KeyUse(through: via, alias: name.aliasName), words: needed.words)
+    }
+
+    private func answer(_ allowed: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, words: String) throws -> AccessAnswer {
         var whole = allowed
-        for action in isRead ? [Action.decrypt] : [.generateDataKey, .decrypt] {
-            var part = try answer(action, on: key, KeyUse(secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName))
+        for action in actions {
+            var part = try answer(action, on: key, use)
             if let onlyAccount, key.id.account != onlyAccount {
                 (part.statements, part.decidedBy, part.notes, part.missingContext) = ([], nil, [], [])
                 part.reason = part.allowed ? "That is allowed." : "That is refused."
                 part.changes = part.allowed ? [] : ["Both the caller's policies and the key's must allow it; the key's account can see the key's."]
             }
-            part.reason = "It needs \(action.name) on the secret's key, \(key.arn). \(part.reason)"
+            part.reason = "It needs \(action.name) on \(words), \(key.arn). \(part.reason)"
             (part.action, part.resource) = (allowed.action, allowed.resource)
             guard part.allowed else { return part }
             whole.notes.append(part.reason)

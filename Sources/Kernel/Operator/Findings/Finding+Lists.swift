@@ -80,22 +80,26 @@ extension Finding: Codable {
         let advice: String
         let account: String?
         let secret: String?
+        let resource: String?
         /// Only in the finding that counts the rest.
         let count: Int?
     }
 
     package func encode(to encoder: any Encoder) throws {
         let secret: String? = if case .secret(_, let arn) = owner { arn } else { nil }
+        let resource: String? = if case .resource(_, let arn) = owner { arn } else { nil }
         try Members(
             code: code, severity: severity, subject: subject, since: since.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text },
-            text: text, advice: advice, account: owner.account?.description, secret: secret, count: isRest ? count : nil
+            text: text, advice: advice, account: owner.account?.description, secret: secret, resource: resource, count: isRest ? count : nil
         ).encode(to: encoder)
     }
 
     package init(from decoder: any Decoder) throws {
         let members = try Members(from: decoder)
         let account = members.account.flatMap { AccountID($0) }
-        let owner = account.map { account in members.secret.map { Owner.secret(account, arn: $0) } ?? .account(account) }
+        let owner = account.map { account in
+            members.secret.map { Owner.secret(account, arn: $0) } ?? members.resource.map { .resource(account, arn: $0) } ?? .account(account)
+        }
         let date = try members.since.map(Date.ISO8601FormatStyle(includingFractionalSeconds: true).parse)
         self.init(
             members.code, members.severity, subject: members.subject, owner: owner ?? .cluster, text: members.text, advice: members.advice,

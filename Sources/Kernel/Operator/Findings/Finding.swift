@@ -20,11 +20,13 @@ package struct Finding: Hashable, Sendable {
         case cluster
         case account(AccountID)
         case secret(AccountID, arn: String)
+        /// Anything else that a component of ``DescribedResources`` knows.
+        case resource(AccountID, arn: String)
 
         package var account: AccountID? {
             switch self {
             case .cluster: nil
-            case .account(let account), .secret(let account, _): account
+            case .account(let account), .secret(let account, _), .resource(let account, _): account
             }
         }
     }

@@ -57,7 +57,8 @@ struct GetStatus: Look {
             switch finding.owner {
             case .cluster: if viewer.seesCluster || Self.outages.contains(finding.code) { visible.append(finding) }
             case .account(let account): if viewer.sees(account) { visible.append(finding) }
-            case .secret(let account, let arn): if viewer.sees(account), await viewer.mayDescribe(arn) { visible.append(finding) }
+            case .secret(let account, let arn), .resource(let account, let arn):
+                if viewer.sees(account), await viewer.mayDescribe(arn) { visible.append(finding) }
             }
         }
         var answer = StatusReport(cluster: viewer.seesCluster ? report.cluster : nil, findings: visible)
