@@ -65,7 +65,7 @@ as_root() {
 # missing_packages: Debian names of what is not there yet, by what is really looked for.
 missing_packages() {
     local include
-    for include in "openssl/ssl.h libssl-dev" "lmdb.h liblmdb-dev" "zlib.h zlib1g-dev" "zstd.h libzstd-dev"; do
+    for include in "openssl/ssl.h libssl-dev" "lmdb.h liblmdb-dev" "zlib.h zlib1g-dev" "zstd.h libzstd-dev" "pcre2.h libpcre2-dev"; do
         # shellcheck disable=SC2086 # two words on purpose: header, package
         set -- $include
         compgen -G "/usr/include/$1" >/dev/null || compgen -G "/usr/include/*/$1" >/dev/null \

@@ -32,7 +32,9 @@ def component(name: str, version: str, licence: str, url: str) -> dict[str, Any]
 def bill(version: str, swift: str) -> dict[str, Any]:
     (zlib,) = re.findall(r'#define ZLIB_VERSION "(.+)"', Path("/usr/include/zlib.h").read_text())
     zstd = ".".join(re.findall(r"#define ZSTD_VERSION_(?:MAJOR|MINOR|RELEASE) +(\d+)", Path("/usr/include/zstd.h").read_text()))
+    pcre2 = ".".join(re.findall(r"#define PCRE2_(?:MAJOR|MINOR) +(\d+)", Path("/usr/include/pcre2.h").read_text()))
     runtime = [
+        {**component("pcre2", pcre2, "BSD-3-Clause WITH PCRE2-exception", ""), "purl": f"pkg:generic/pcre2@{pcre2}"},
         {**component("zlib", zlib, "Zlib", ""), "purl": f"pkg:generic/zlib@{zlib}"},
         {**component("zstd", zstd, "BSD-3-Clause", ""), "purl": f"pkg:generic/zstd@{zstd}"},
         component("swift", swift, "Apache-2.0 WITH Swift-exception", "github.com/swiftlang/swift"),
@@ -51,6 +53,7 @@ def licences() -> str:
     for name in listed():
         checkout = ROOT / ".build" / "checkouts" / name.split("/")[1]
         texts += [f"{name}: {file.name}\n\n{file.read_text()}" for kind in ("LICENSE*", "NOTICE*") for file in checkout.glob(kind)]
+    texts.append(f"PCRE2\n\n{Path('/usr/share/doc/libpcre2-dev/copyright').read_text()}")
     texts.append(f"zstd\n\n{Path('/usr/share/doc/libzstd-dev/copyright').read_text()}")
     return f"\n{'-' * 80}\n".join(texts)
 

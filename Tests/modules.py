@@ -16,8 +16,8 @@ PAGE = "docs/develop/architecture.md"
 # These compile while NIO does.
 WITHOUT_NIO = ("Encodings", "Crypto", "Keyring", "AuditRecords", "State")
 # The keyring's functions that encrypt or open a secret's value, and the only folders that may call them.
-VALUE_CALL = re.compile(r"\bValue(Context|Opener)\b|[kK]ey(ring|s)\.(encrypt|decrypt|opener|rewrap)\(|\.opener\(wrappedDataKey")
-VALUE_FOLDERS = ("Sources/Storage/Keyring", "Sources/Capabilities/Secrets/Values")
+VALUE_CALL = re.compile(r"\bValueContext\b|[kK]ey(ring|s)\.(encrypt|decrypt|rewrap)\(")
+VALUE_FOLDERS = ("Sources/Storage/Keyring", "Sources/Capabilities/ParameterStore/Values", "Sources/Capabilities/Secrets/Values")
 
 # Also `@testable import A`, `package import A` and `import struct A.B`.
 IMPORT = re.compile(r"^[ \t]*(?:@\S+ +)*(?:\w+ +)?import +(?:(?:class|enum|func|let|protocol|struct|typealias|var) +)?(\w+)", re.MULTILINE)

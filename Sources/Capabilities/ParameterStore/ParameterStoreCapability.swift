@@ -1,21 +1,37 @@
 package import API
 package import ArgumentParser
+import Node
 package import Operator
+import Processes
 package import State
 
-/// Parameter Store's way to read secrets. It keeps no parameters, so it lies beside the operation that it calls.
+/// AWS Systems Manager's Parameter Store: parameters with their versions, labels and policies, and references to secrets.
 package struct ParameterStoreCapability: Capability {
-    package static var state: StateDescription { .none }
+    package static var state: StateDescription { ParameterState.description }
     package static var services: [Service] { [.parameterStore] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var requests: [AdminRoute<Self>] { [] }
 
-    package init(on node: NodeContext) {}
+    private let node: NodeContext
 
-    package func makeComponents() -> [any Component] { [] }
-    package func serve(_ services: Services) -> [any LeaderTask] { [] }
-    package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { [] }
+    package init(on node: NodeContext) { self.node = node }
+
+    package func makeComponents() -> [any Component] { [ParameterGuide(store: node.store)] }
+    package func serve(_ services: Services) -> [any LeaderTask] { [PolicyEnforcer(logger: node.logger)] }
+
+    package func addMetrics(to page: inout MetricsPage) {
+        // If the counts cannot be read, the check of findings says so.
+        guard let accounts = try? node.store.parameterCounts() else { return }
+        let samples = ParameterTier.allCases.map { tier in ([("tier", tier.name)], accounts.reduce(0) { $0 + Int($1.counts[tier]) }) }
+        page.add("conclave_parameters", .gauge, "Parameters of all accounts, by tier.", samples)
+    }
+
+    package func findings() async throws -> [Finding] {
+        let findings = ParameterFindings(store: node.store, now: node.member.node.clock.now)
+        // The first look reads the record of every parameter that has a policy.
+        return try await blocking { try findings.all() }
+    }
+
     package func close() async {}
 }

@@ -5,19 +5,10 @@ internal import JSON
 extension CloudTrailEvent {
     /// What AWS would send to EventBridge for it, as JSON (lambda-cloudtrail-ssm-api.md section 9).
     package var bridgeEvents: [String] {
+        if fields[.service] == "ssm", kind != .read { return parameterEvents }
         guard fields.has(.secret), kind != .read, let secret = resources.first else { return [] }
         func event(_ type: String, _ number: Int, about arns: [String], detail: (inout JSONWriter) -> Void) -> String {
-            JSONWriter.text { json in
-                json.member("version", "0")
-                json.member("id", AuditID(high: entry.head.link.high, low: entry.head.link.low &+ UInt64(number + 1)).description)
-                json.member("detail-type", type)
-                json.member("source", "aws.secretsmanager")
-                json.member("account", secret.account)
-                json.member("time", time)
-                json.member("region", region)
-                json.array("resources", arns) { $0.string($1) }
-                json.object("detail", detail)
-            }
+            bridgeEvent(type, number, from: "aws.secretsmanager", in: secret.account, about: arns, detail: detail)
         }
         if kind == .act { return [event("AWS Service Event via CloudTrail", 0, about: []) { write(to: &$0) }] }
         return fields.all(.label).filter { $0 != "AWSPENDING" && $0 != "AWSPREVIOUS" }.enumerated().map { number, label in
@@ -26,6 +17,23 @@ extension CloudTrailEvent {
                 $0.member("labelUpdated", label)
                 $0.member("versionId", ifAny: fields[.versionWritten])
             }
+        }
+    }
+
+    /// - Parameter number: Tells the events of one record apart.
+    func bridgeEvent(
+        _ type: String, _ number: Int, from source: String, in account: String, about arns: [String], detail: (inout JSONWriter) -> Void
+    ) -> String {
+        JSONWriter.text { json in
+            json.member("version", "0")
+            json.member("id", AuditID(high: entry.head.link.high, low: entry.head.link.low &+ UInt64(number + 1)).description)
+            json.member("detail-type", type)
+            json.member("source", source)
+            json.member("account", account)
+            json.member("time", time)
+            json.member("region", region)
+            json.array("resources", arns) { $0.string($1) }
+            json.object("detail", detail)
         }
     }
 }

@@ -1,9 +1,9 @@
 internal import Encodings
 
 /// Dates of conditions (iam.md section 3.2): `2026-12-23`, `2026-12-23T01:40:00Z`, that with a fraction or an offset, or seconds since 1970.
-enum PolicyDate {
+package enum PolicyDate {
     /// - Returns: Milliseconds since 1970; nil for anything else.
-    static func milliseconds(_ text: String) -> Int64? {
+    package static func milliseconds(_ text: String) -> Int64? {
         if text.utf8.count <= 15, let seconds = Int64(text) { return seconds * 1_000 }
         var reader = Reader(rest: text.utf8[...])
         guard let year = reader.number(4), reader.take("-"), let month = reader.number(2), reader.take("-"), let day = reader.number(2),

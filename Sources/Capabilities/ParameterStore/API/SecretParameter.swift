@@ -4,6 +4,7 @@ internal import HTTPServer
 internal import JSON
 internal import Keyring
 internal import NIOCore
+internal import Policies
 internal import Secrets
 internal import State
 internal import TLS
@@ -17,37 +18,28 @@ struct SecretParameter: Sendable {
     /// A label or a version id.
     let selector: String?
 
-    private var secretID: String { String(name.dropFirst(Self.prefix.count)) }
+    var secretID: String { String(name.dropFirst(Self.prefix.count)) }
 
-    /// - Returns: Nil for an ordinary parameter, of which there are none here.
+    /// - Returns: Nil for an ordinary parameter.
     init?(_ text: String) {
-        guard text.hasPrefix(Self.prefix), text.utf8.count > Self.prefix.utf8.count else { return nil }
+        guard text.utf8.starts(with: Self.prefix.utf8), text.utf8.count > Self.prefix.utf8.count else { return nil }
         // No name of a secret has a colon.
         let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         name = String(parts[0])
         selector = parts.count > 1 ? String(parts[1]) : nil
     }
 
-    /// What the right to read a parameter is about: all its versions.
-    static func resource(_ names: [String], _ call: Call) -> Resource {
-        guard let text = names.first else { return .any }
-        let name = SecretParameter(text)?.name ?? text
-        let scope = call.services.scope
-        let arn = "arn:\(scope.partition):ssm:\(scope.region):\(call.account):parameter\(name.hasPrefix("/") ? "" : "/")\(name)"
-        return .identity(arn: arn, shown: arn)
-    }
+    /// What the right to read the parameter is about: all its versions.
+    func arn(_ call: Call) -> String { call.services.scope.parameterARN(account: call.account, name) }
+
+    func key(_ call: Call) -> ResourceKey? { call.key(ofSecret: secretID) }
 
     /// Reads the value, for a caller who may read the secret as well.
-    func read(_ call: Call) throws(APIError) -> Reply<Parameter> {
-        let reply: Reply<OpenValue>
-        do throws(APIError) {
-            reply = try call.services.authorizer.value(ofSecret: secretID, versionSelector, call)
-        } catch {
+    func read(for action: Action, decrypts: Bool, by reader: ParameterReader) throws(APIError) -> ShownSecret {
+        try reader.require(action, on: arn(reader.call), tags: [])
+        guard decrypts else { throw .invalid("WithDecryption flag must be True for retrieving a Secret Manager secret.") }
+        do throws(APIError) { return ShownSecret(self, try reader.call.value(ofSecret: secretID, versionSelector, reader.rights)) } catch {
             throw refusal(error)
-        }
-        switch reply {
-        case .now(let value): return .now(Parameter(self, value))
-        case .later(let future): return .later(future.flatMapErrorThrowing { throw refusal(APIError($0)) }.map { Parameter(self, $0) })
         }
     }
 
@@ -71,8 +63,8 @@ struct SecretParameter: Sendable {
     }
 }
 
-/// A parameter as it is answered.
-struct Parameter: Sendable {
+/// A secret as AWS's `Parameter`.
+struct ShownSecret: Sendable {
     let parameter: SecretParameter
     let value: SecretValueOutput
 
@@ -80,6 +72,8 @@ struct Parameter: Sendable {
         self.parameter = parameter
         self.value = SecretValueOutput(value)
     }
+
+    var capacityHint: Int { 1_024 + 3 * value.capacityHint }
 
     func write(to json: inout JSONWriter) {
         json.beginObject()

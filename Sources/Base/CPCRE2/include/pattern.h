@@ -1,0 +1,17 @@
+// Regular expressions by the system's PCRE2, which is linked statically.
+#ifndef CPCRE2_PATTERN_H
+#define CPCRE2_PATTERN_H
+
+#include <stddef.h>
+
+typedef enum __attribute__((enum_extensibility(closed))) {
+    PatternVerdictMatches,
+    PatternVerdictDiffers,
+    PatternVerdictMalformed,
+    PatternVerdictTooCostly,
+} PatternVerdict;
+
+// Whether the whole subject matches. Both texts are UTF-8. The subject is not copied. Safe from any thread.
+PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const void *subject, size_t subject_length);
+
+#endif

@@ -1,0 +1,62 @@
+internal import API
+internal import JSON
+
+/// Final: it takes the versions, the labels and the tags along.
+enum DeleteParameter: Operation {
+    static let name = "DeleteParameter"
+    static let isOneProposal = true
+
+    struct Input: InputStructure {
+        let name: String
+
+        init(reading members: inout Members) { name = members.required("Name", ParameterShapes.name) }
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try AskedParameter(input.name, .name).id(call)) }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
+        try call.deleteParameters().map { deleted throws(APIError) in
+            guard !deleted.isEmpty else { throw .parameterNotFound }
+            return NoOutput()
+        }
+    }
+}
+
+/// All in one change. Names that are malformed or missing are listed apart.
+enum DeleteParameters: Operation {
+    static let name = "DeleteParameters"
+    static let isOneProposal = true
+
+    struct Input: InputStructure {
+        let names: [(text: String, name: ParameterName?)]
+
+        init(reading members: inout Members) {
+            let texts = Set(members.required("Names", ParameterShapes.names).prefix(ParameterCommand.countMax))
+            names = texts.sorted().map { ($0, try? AskedParameter($0, .name).name) }
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) -> Resource {
+        let names = Set(input.names.compactMap(\.name)).sorted { $0.path < $1.path }
+        return names.isEmpty ? .any : .other(ParameterResource(names.map { ParameterID(account: call.account, name: $0) }))
+    }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        try call.deleteParameters().map { deleted in
+            PlainOutput { json in
+                json.list("DeletedParameters", input.names.filter { deleted.contains($0.name) }.map(\.text))
+                json.list("InvalidParameters", input.names.filter { !deleted.contains($0.name) }.map(\.text))
+            }
+        }
+    }
+}
+
+extension Call {
+    /// - Returns: Those of the call's parameters that existed.
+    fileprivate func deleteParameters() throws(APIError) -> Reply<[ParameterName?]> {
+        try propose(.delete(parameters)).map { result throws(APIError) in
+            guard case .success(.deleted(let types)?) = result else { throw .internalFailure }
+            return zip(parameters, types).filter { $1 != nil }.map(\.0.name)
+        }
+    }
+}

@@ -1,0 +1,62 @@
+internal import API
+internal import Crypto
+internal import JSON
+internal import NIOCore
+internal import Policies
+internal import State
+
+/// The versions that are kept, oldest first.
+enum GetParameterHistory: ReadOperation {
+    static let name = "GetParameterHistory"
+
+    struct Input: InputStructure {
+        let name: String
+        let decrypts: Bool
+        let limit: Int
+        let token: String?
+
+        init(reading members: inout Members) {
+            name = members.required("Name", ParameterShapes.name)
+            decrypts = members.flag("WithDecryption")
+            limit = Int(members.optional("MaxResults", IntegerShape(range: 1...50)) ?? 50)
+            token = members.optional("NextToken", ParameterShapes.token)
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try AskedParameter(input.name, .nameOrARN).id(call))
+    }
+    static func key(of input: Input, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
+
+    static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
+        let (reader, id) = (ParameterReader(call, rights), try AskedParameter(input.name, .nameOrARN).id(call))
+        let arn = id.arn(in: call.services.scope)
+        let (record, versions, scope) = try reader.query { txn in
+            guard let record = try reader.find(id, arn, for: .getParameterHistory, in: txn) else { throw APIError.parameterNotFound }
+            // With the number, so that a token does not lead into a later parameter of the same name.
+            let scope = [arn, String(record.number)]
+            let last = try call.cursor(in: input.token, scope).flatMap { Int64($0) } ?? 0
+            var versions: [ParameterVersion] = []
+            for number in record.versions.drop(while: { $0 <= last }).prefix(input.limit) {
+                if let version = try call.store.version(number, of: record, in: txn) { versions.append(version) }
+            }
+            return (record, versions, scope)
+        }
+        var opened: [(version: ParameterVersion, value: SecretBytes)] = []
+        for version in versions { opened.append((version, try reader.open(version, of: arn, decrypts: input.decrypts))) }
+        let last = versions.last.flatMap { $0.number < record.current.number ? String($0.number) : nil }
+
+        var json = JSONWriter(capacity: opened.reduce(512) { $0 + 512 + $1.value.count })
+        json.object { json in
+            json.member("NextToken", ifAny: call.token(for: last, scope))
+            json.array("Parameters", opened) { json, entry in
+                json.object {
+                    $0.members(describing: entry.version, of: id.name)
+                    $0.list("Labels", record.labels(of: entry.version.number))
+                    $0.member("Value", secretText: entry.value)
+                }
+            }
+        }
+        return json.finish()
+    }
+}

@@ -1,0 +1,77 @@
+internal import API
+internal import JSON
+
+/// Gives a version labels, and takes them from other versions.
+enum LabelParameterVersion: Operation {
+    static let name = "LabelParameterVersion"
+    static let isOneProposal = true
+
+    struct Input: InputStructure {
+        let name: String
+        let version: Int64?
+        let labels: [String]
+
+        init(reading members: inout Members) {
+            name = members.required("Name", ParameterShapes.name)
+            version = members.optional("ParameterVersion", ParameterShapes.version)
+            labels = members.required("Labels", ParameterShapes.labels).distinct
+        }
+    }
+
+    static func isValid(_ label: String) -> Bool {
+        label.utf8.allSatisfy(ParameterName.characters.contains) && label.utf8.first.map(AskedParameter.digits.contains) == false
+            && !["aws", "ssm"].contains(label.prefix(3).lowercased())
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try AskedParameter(input.name, .name).id(call)) }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        let id = try AskedParameter(input.name, .name).id(call)
+        return try call.propose(.label(id, version: input.version, input.labels.filter(isValid))).map { result throws(APIError) in
+            guard case .labelled(let version, _, _)? = try result.mapError({ $0.apiError(about: id.name) }).get() else { throw .internalFailure }
+            return PlainOutput { json in
+                json.list("InvalidLabels", input.labels.filter { !isValid($0) })
+                json.member("ParameterVersion", version)
+            }
+        }
+    }
+}
+
+enum UnlabelParameterVersion: Operation {
+    static let name = "UnlabelParameterVersion"
+    static let isOneProposal = true
+
+    struct Input: InputStructure {
+        let name: String
+        let version: Int64
+        let labels: [String]
+
+        init(reading members: inout Members) {
+            name = members.required("Name", ParameterShapes.name)
+            version = members.required("ParameterVersion", ParameterShapes.version)
+            labels = members.required("Labels", ParameterShapes.labels).distinct
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try AskedParameter(input.name, .name).id(call)) }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        let (id, valid) = (try AskedParameter(input.name, .name).id(call), input.labels.filter(LabelParameterVersion.isValid))
+        return try call.propose(.unlabel(id, version: input.version, valid)).map { result throws(APIError) in
+            guard case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name) }).get() else { throw .internalFailure }
+            let removed = zip(valid, flags).filter(\.1).map(\.0)
+            return PlainOutput { json in
+                json.list("InvalidLabels", input.labels.filter { !removed.contains($0) })
+                json.list("RemovedLabels", removed)
+            }
+        }
+    }
+}
+
+extension [String] {
+    /// Each once, in their order.
+    fileprivate var distinct: [String] {
+        var seen: Set<String> = []
+        return filter { seen.insert($0).inserted }
+    }
+}

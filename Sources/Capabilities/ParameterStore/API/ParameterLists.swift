@@ -1,0 +1,122 @@
+internal import API
+internal import JSON
+internal import LMDB
+internal import NIOCore
+internal import State
+
+/// The parameters below a path, with their values.
+enum GetParametersByPath: ReadOperation {
+    static let name = "GetParametersByPath"
+    /// Most work for a page, in about microseconds: it is made on the event loop.
+    private static let effortMax = 1_000
+
+    struct Input: InputStructure {
+        let path: String
+        let isRecursive: Bool
+        let filters: [FilterInput]
+        let decrypts: Bool
+        let limit: Int
+        let token: String?
+
+        init(reading members: inout Members) {
+            path = members.required("Path", ParameterShapes.name).withoutOuterBlanks
+            isRecursive = members.flag("Recursive")
+            filters = members.optional("ParameterFilters", StructureListShape(FilterInput.self)) ?? []
+            decrypts = members.flag("WithDecryption")
+            limit = Int(members.optional("MaxResults", IntegerShape(range: 1...10)) ?? 10)
+            token = members.optional("NextToken", ParameterShapes.token)
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        guard ParameterPath(input.path) != nil else { throw .malformedPath }
+        let arn = call.services.scope.parameterARN(account: call.account, input.path)
+        return .identity(arn: arn, shown: arn)
+    }
+
+    static func key(of input: Input, _ call: Call) -> ResourceKey? { nil }
+
+    static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
+        guard let path = ParameterPath(input.path) else { throw .malformedPath }
+        let reader = ParameterReader(call, rights)
+        try reader.requireListing(of: input.path, isRecursive: input.isRecursive)
+        let filters = try ParameterFilters(input.filters, keys: [.type, .keyID, .label])
+        let scope = [path.prefix, String(input.isRecursive)] + input.filters.flatMap(\.texts)
+        var walk = ParameterWalk(of: call.account, after: try call.cursor(in: input.token, scope), effortMax: effortMax, in: call.store)
+        let (found, cursor) = try reader.query { txn in
+            try walk.page(of: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), limit: input.limit, in: txn) {
+                record -> (id: ParameterID, version: ParameterVersion)? in
+                guard path.contains(record.id.name, isRecursive: input.isRecursive), let number = filters.version(in: record),
+                    let version = try call.store.version(number, of: record, in: txn), filters.admit(version, of: record),
+                    try !reader.isWithheld(record.id, tags: record.tags, isRecursive: input.isRecursive)
+                else { return nil }
+                return (record.id, version)
+            }
+        }
+        var shown: [ShownParameter] = []
+        for (id, version) in found {
+            let arn = id.arn(in: call.services.scope)
+            let value = try reader.open(version, of: arn, decrypts: input.decrypts)
+            shown.append(ShownParameter(name: id.name.shown, arn: arn, selector: nil, version: version, value: value))
+        }
+        var json = JSONWriter(capacity: shown.reduce(1_024) { $0 + $1.capacityHint })
+        json.object { json in
+            json.member("NextToken", ifAny: call.token(for: cursor, scope))
+            json.array("Parameters", shown) { $1.write(to: &$0) }
+        }
+        return json.finish()
+    }
+}
+
+/// The account's parameters without their values. As in AWS, the right to it shows every name.
+enum DescribeParameters: Operation {
+    static let name = "DescribeParameters"
+    static let isReadOnly = true
+    /// Most work for a page, in about microseconds.
+    private static let effortMax = 20_000
+
+    struct Input: InputStructure {
+        let filters: [FilterInput]
+        let oldFilters: [FilterInput]
+        let limit: Int
+        let token: String?
+        let wantsShared: Bool
+
+        init(reading members: inout Members) {
+            oldFilters = members.optional("Filters", StructureListShape(OldFilterInput.self))?.map(\.filter) ?? []
+            filters = members.optional("ParameterFilters", StructureListShape(FilterInput.self)) ?? []
+            limit = Int(members.optional("MaxResults", IntegerShape(range: 1...50)) ?? 10)
+            token = members.optional("NextToken", ParameterShapes.token)
+            wantsShared = members.flag("Shared")
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) -> Resource { .any }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        guard input.filters.isEmpty || input.oldFilters.isEmpty else {
+            throw .invalid("You can use either Filters or ParameterFilters in a single request.")
+        }
+        let given = input.filters + input.oldFilters
+        let (filters, scope) = (try ParameterFilters(given, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag]), given.flatMap(\.texts))
+        let (account, last) = (call.account, try call.cursor(in: input.token, scope))
+        // No account shares parameters with another.
+        let range = input.wantsShared ? .names([]) : filters.range
+        return try call.readAtLength { store in
+            var walk = ParameterWalk(of: account, after: last, effortMax: effortMax / filters.cost, in: store)
+            return try store.environment.read { txn in
+                try walk.page(of: range, limit: input.limit, in: txn) { filters.admit($0.current, of: $0) ? $0 : nil }
+            }
+        }.map { records, cursor in
+            PlainOutput { json in
+                json.member("NextToken", ifAny: call.token(for: cursor, scope))
+                json.array("Parameters", records) { json, record in
+                    json.object {
+                        $0.member("ARN", record.id.arn(in: call.services.scope))
+                        $0.members(describing: record.current, of: record.id.name)
+                    }
+                }
+            }
+        }
+    }
+}

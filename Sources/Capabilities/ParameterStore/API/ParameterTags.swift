@@ -1,0 +1,162 @@
+internal import API
+internal import AuditRecords
+internal import Crypto
+internal import JSON
+internal import NIOCore
+internal import Policies
+internal import State
+
+/// SSM's `Tag`.
+struct ParameterTagInput: InputStructure {
+    /// The request's reader takes every member `Value` for a secret, that of a tag too.
+    private struct ValueShape: Shape {
+        var placeholder: String { "" }
+
+        func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> String? {
+            let text: JSONValue = if case .secret(let bytes) = value { .string(bytes.revealed) } else { value }
+            return StringShape(0...256, pattern: ParameterTagInput.pattern).read(text, at: path, &problems)
+        }
+    }
+
+    static let list = StructureListShape(Self.self, count: 0...1_000)
+    static let key = StringShape(1...128, pattern: pattern)
+    private static let pattern = Pattern(#"^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$"#) { bytes in
+        String(decoding: bytes, as: UTF8.self).unicodeScalars.allSatisfy { scalar in
+            switch scalar.properties.generalCategory {
+            case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .spaceSeparator, .lineSeparator,
+                .paragraphSeparator, .decimalNumber, .letterNumber, .otherNumber:
+                true
+            default: "_.:/=+-@".unicodeScalars.contains(scalar)
+            }
+        }
+    }
+
+    let tag: Tag
+
+    init(reading members: inout Members) { tag = Tag(key: TagKey(members.required("Key", Self.key)), value: members.required("Value", ValueShape())) }
+}
+
+extension [ParameterTagInput] {
+    /// A key that is given twice keeps its last value. A longer list than a parameter can have is cut behind its first tag too many.
+    private var effective: [Tag] {
+        var tags: [Tag] = []
+        for input in self where tags.count <= ParameterRecord.tagsMax { tags = tags.setting([input.tag]) }
+        return tags
+    }
+
+    /// Policies are asked about the tags that will be stored.
+    func condition(_ key: ConditionKey) -> ContextValue? {
+        switch key {
+        case .known(.tagKeys), .requestTag: effective.map { TagInput(key: $0.key.rawValue, value: $0.value) }.condition(key)
+        default: nil
+        }
+    }
+
+    func checked() throws(APIError) -> [Tag] {
+        let tags = effective
+        try refuseSystemTags(tags.map(\.key.rawValue))
+        guard tags.count <= ParameterRecord.tagsMax else { throw ParameterFailure.tooManyTags.apiError }
+        return tags
+    }
+}
+
+private func refuseSystemTags(_ keys: [String]) throws(APIError) {
+    guard !keys.contains(where: { $0.lowercased().hasPrefix("aws:") }) else {
+        throw .invalid("Caller is an end user and not allowed to mutate system tags")
+    }
+}
+
+/// What the three calls for tags are about.
+struct TaggedResource: InputStructure {
+    private static let types = StringShape(oneOf: [
+        "Document", "ManagedInstance", "MaintenanceWindow", "Parameter", "PatchBaseline", "OpsItem", "OpsMetadata", "Automation", "Association",
+        "CloudConnector",
+    ])
+
+    private let type: String
+    private let text: String
+
+    init(reading members: inout Members) {
+        type = members.required("ResourceType", Self.types)
+        text = members.required("ResourceId", StringShape())
+    }
+
+    func id(_ call: Call) throws(APIError) -> ParameterID {
+        guard type == "Parameter" else { throw APIError(.ssm("InvalidResourceType"), "Conclave has only resources of the type Parameter.") }
+        guard ParameterShapes.name.isSatisfied(by: text), let asked = try? AskedParameter(text, .nameOrARN) else { throw .invalidResourceID }
+        return try asked.id(call)
+    }
+}
+
+enum AddTagsToResource: Operation {
+    static let name = "AddTagsToResource"
+    static let isOneProposal = true
+
+    struct Input: InputStructure {
+        let resource: TaggedResource
+        let tags: [ParameterTagInput]
+
+        init(reading members: inout Members) {
+            resource = TaggedResource(reading: &members)
+            tags = members.required("Tags", ParameterTagInput.list)
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try input.resource.id(call)) }
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.tags.condition(key) }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
+        let tags = try input.tags.checked()
+        call.record(tags: tags)
+        return try call.retag(.tag(try input.resource.id(call), tags))
+    }
+}
+
+enum RemoveTagsFromResource: Operation {
+    static let name = "RemoveTagsFromResource"
+    static let isOneProposal = true
+
+    struct Input: InputStructure {
+        let resource: TaggedResource
+        let keys: [String]
+
+        init(reading members: inout Members) {
+            resource = TaggedResource(reading: &members)
+            keys = members.required("TagKeys", StringListShape(count: 0...500, element: ParameterTagInput.key))
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try input.resource.id(call)) }
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { key == .known(.tagKeys) ? .texts(input.keys) : nil }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
+        try refuseSystemTags(input.keys)
+        return try call.retag(.untag(try input.resource.id(call), input.keys.map(TagKey.init)))
+    }
+}
+
+enum ListTagsForResource: ReadOperation {
+    static let name = "ListTagsForResource"
+
+    static func resource(of input: TaggedResource, _ call: Call) throws(APIError) -> Resource { .parameter(try input.id(call)) }
+    static func key(of input: TaggedResource, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
+
+    static func read(_ input: TaggedResource, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
+        let (reader, id) = (ParameterReader(call, rights), try input.id(call))
+        let record = try reader.query { txn in try reader.find(id, id.arn(in: call.services.scope), for: .listTagsForResource, in: txn) }
+        guard let tags = record?.tags else { throw .invalidResourceID }
+        return PlainOutput { $0.member("TagList", tags) }.encoded
+    }
+}
+
+extension Call {
+    /// Tags decide about access, and the record's parameters leave out every member `Value`.
+    func record(tags: [Tag]) { for tag in tags { state.audit?.add { $0.add(.detail, "tag=\(tag.key)=\(tag.value)") } } }
+
+    fileprivate func retag(_ command: ParameterCommand) throws(APIError) -> Reply<NoOutput> {
+        try propose(command).map { result throws(APIError) in
+            if case .failure(let failure) = result { throw failure == .notFound ? .invalidResourceID : failure.apiError }
+            return NoOutput()
+        }
+    }
+}

@@ -1,0 +1,141 @@
+internal import API
+internal import Access
+internal import AuditRecords
+internal import Crypto
+internal import JSON
+internal import KMS
+internal import Keyring
+internal import LMDB
+internal import Policies
+internal import Secrets
+internal import State
+
+/// Creates a parameter, or gives it a new version.
+enum PutParameter: Operation {
+    static let name = "PutParameter"
+    static let isOneProposal = true
+    /// How often a write is made anew because others change the parameter's settings meanwhile.
+    private static let attemptsMax = 8
+
+    struct Input: InputStructure {
+        private static let value = SecretTextShape(length: 1...Int.max)
+        private static let text = StringShape(0...1_024)
+        private static let type = StringShape(oneOf: ["SecureString", "StringList", "String"])
+        private static let tier = StringShape(oneOf: ["Standard", "Advanced", "Intelligent-Tiering"])
+        private static let keyID = StringShape(
+            1...256, pattern: Pattern("^([a-zA-Z0-9:/_-]+)$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
+
+        let name: String
+        let description: String?
+        let value: SecretBytes
+        let type: String?
+        let keyID: String?
+        let overwrites: Bool
+        let allowedPattern: String?
+        let tags: [ParameterTagInput]
+        let tier: String?
+        let policies: String?
+        let dataType: String?
+
+        init(reading members: inout Members) {
+            name = members.required("Name", ParameterShapes.name)
+            description = members.optional("Description", Self.text)
+            value = members.required("Value", Self.value)
+            type = members.optional("Type", Self.type)
+            keyID = members.optional("KeyId", Self.keyID)
+            overwrites = members.flag("Overwrite")
+            allowedPattern = members.optional("AllowedPattern", Self.text)
+            tags = members.optional("Tags", ParameterTagInput.list) ?? []
+            tier = members.optional("Tier", Self.tier)
+            policies = members.optional("Policies", StringShape(1...4_096))
+            dataType = members.optional("DataType", StringShape(0...128))
+        }
+    }
+
+    struct Output: OutputStructure {
+        let version: Int64
+        let tier: ParameterTier
+
+        func write(to json: inout JSONWriter) {
+            json.member("Tier", tier.name)
+            json.member("Version", version)
+        }
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try ParameterID(new: input.name, call)) }
+    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { input.tags.isEmpty ? [] : [Right("ssm:AddTagsToResource")] }
+
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
+        switch key {
+        case .overwrite: .flag(input.overwrites)
+        case .policies: .flag(input.policies != nil)
+        default: input.tags.isEmpty ? nil : input.tags.condition(key)
+        }
+    }
+
+    /// The first try goes by this node's state as it is, for `apply` tells if that is old. Only a refusal waits for the newest state.
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
+        guard let id = call.parameters.first else { throw .internalFailure }
+        let request = try PutRequest(input, id, now: call.now)
+        call.record(tags: request.tags)
+        return try attempt(request, call, left: attemptsMax)
+    }
+
+    private static func attempt(_ request: PutRequest, _ call: Call, left: Int) throws(APIError) -> Reply<Output> {
+        let isCurrent = left < attemptsMax
+        @Sendable func again() throws(APIError) -> Reply<Output> {
+            // Intelligent-Tiering goes by the account's counts, which all its parameters change.
+            let settled =
+                if request.tier == .intelligent { try call.current().flatMap { call throws(APIError) in try call.read { _ in call } } } else {
+                    try call.whenVisible([request.id.resource])
+                }
+            return try settled.flatMap { call throws(APIError) in
+                try attempt(request, call, left: left - 1)
+            }
+        }
+        return try Reply.result { () throws(APIError) in try prepare(request, call) }.flatMap { prepared throws(APIError) in
+            guard isCurrent || (try? prepared.get()) != nil else { return try again() }
+            let (put, key) = try prepared.get()
+            return try call.propose(.put(put), by: call.state.relying(on: key)).flatMap { result throws(APIError) in
+                switch result {
+                case .success(let answer):
+                    guard case .version(let version)? = answer else { throw .internalFailure }
+                    if let key { call.record(key: .key(key.id)) }
+                    return .now(Output(version: version, tier: put.settings.tier))
+                case .failure(let failure):
+                    let isOutdated = failure == .outdated || failure == .tierIsFull(.standard) && request.tier == .intelligent
+                    guard isOutdated, left > 1 else { throw failure.apiError(about: request.id.name) }
+                    return try again()
+                }
+            }
+        }
+    }
+
+    /// Checks the value against the settings that it will have, and encrypts it.
+    private static func prepare(_ request: PutRequest, _ call: Call) throws(APIError) -> Reply<(ParameterCommand.Put, LoadedKey?)> {
+        let rights = try call.services.authorizer.rights(of: call)
+        let (found, counts) = try call.store.ask { store in
+            try store.environment.read { txn in
+                let counts = request.tier == .intelligent ? try store.parameterCounts(of: call.account, in: txn) : ParameterCounts()
+                return (try store.parameter(request.id, in: txn), counts)
+            }
+        }
+        // A refusal would tell of a parameter with other tags than those by which the call was allowed.
+        if let known = call.state.permit?.protection, known != Digest(tagsOfParameters: [found?.tags ?? []]) { throw .accessChanged }
+        let former = found?.current.settings
+        let settings = try request.settings(after: former, counts)
+        let checked = settings.checksValue ? try call.offload { try settings.check(request.input.value) } : .now(())
+        return try checked.map { _ throws(APIError) in
+            let arn = request.id.arn(in: call.services.scope)
+            var key: (key: LoadedKey, material: KeyMaterial)?
+            if let text = settings.keyID, let name = try call.parameterKey(named: text) {
+                key = try call.material(of: name, nil, for: settings.keyAction, parameter: arn, rights)
+            }
+            let put = ParameterCommand.Put(
+                id: request.id, overwrites: request.input.overwrites, former: former, settings: settings,
+                value: ParameterValue(encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
+                author: call.principal.arn, description: request.input.description, policies: request.policies, tags: request.tags)
+            return (put, key?.key)
+        }
+    }
+}

@@ -1,0 +1,116 @@
+package import API
+package import ByteCodec
+package import JSON
+package import LMDB
+internal import Policies
+package import State
+
+/// A parameter after its last change, with all that decides who may hear of it. It has no value.
+package struct ChangedParameter: ChangedResource {
+    struct State: Equatable {
+        let type: ParameterType
+        let version: Int64
+        let labels: [ParameterLabel]
+    }
+
+    package static var removals: TableDescription { .parameterRemovals }
+
+    package let index: UInt64
+    package let changedAt: Timestamp
+    package let id: ParameterID
+    let tags: [Tag]
+    /// Nil after the deletion.
+    let state: State?
+
+    package var resource: ResourceKey { id.resource }
+
+    /// The members of an entry in the answer of the watch call.
+    package func write(to json: inout JSONWriter, in scope: ARNScope) {
+        json.member("ARN", id.arn(in: scope))
+        json.member("Name", id.name.shown)
+        json.member("ChangedDate", changedAt)
+        guard let state else { return json.member("Deleted", true) }
+        json.member("Type", state.type.name)
+        json.member("Version", state.version)
+        guard !state.labels.isEmpty else { return }
+        json.object("Labels") { json in
+            for label in state.labels {
+                json.name(label.name)
+                json.integer(label.version)
+            }
+        }
+    }
+}
+
+/// The row of a deleted parameter: `format | index | time | id | tags`.
+extension ChangedParameter {
+    private static let format: UInt8 = 1
+
+    package func encode(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(index)
+        bytes.write(changedAt)
+        bytes.write(id)
+        bytes.write(list: tags) { $0.write($1) }
+    }
+
+    package init(decodingRemoved bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            return ChangedParameter(
+                index: try reader.number(), changedAt: try reader.timestamp(), id: try reader.parameterID(), tags: try reader.parameterTags(),
+                state: nil)
+        }
+    }
+}
+
+/// The parameters that somebody watches.
+package struct WatchedParameters: WatchedResources {
+    package static var table: TableDescription { .parameters }
+
+    package let filter: ResourceFilter
+
+    package init(_ ids: [ParameterID], paths: [ParameterPath], in account: AccountID) {
+        filter = ResourceFilter(names: ids.map(\.resource), prefixes: paths.map { ResourceKey(account: account, name: $0.prefix) })
+    }
+
+    package static func key(of resource: ResourceKey) -> [UInt8]? {
+        (try? ParameterName(resource.name)).map { ParameterID(account: resource.account, name: $0).key.array }
+    }
+
+    package static func keys(startingWith prefix: ResourceKey) -> [UInt8] { ParameterID.keys(of: prefix.account, startingWith: prefix.name) }
+
+    package func includes(_ removed: ChangedParameter) -> Bool { filter.matches(removed.resource) }
+
+    package func changeIndex(ofRow row: RawSpan) throws(DecodingFailure) -> UInt64? {
+        let record = try ParameterRecord(decoding: row)
+        return filter.matches(record.id.resource) ? record.changeIndex : nil
+    }
+
+    package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> ChangedParameter? {
+        try store.parameter(at: key.span.bytes, in: txn).map { record in
+            ChangedParameter(
+                index: record.changeIndex, changedAt: record.changedAt, id: record.id, tags: record.tags,
+                state: .init(type: record.current.settings.type, version: record.current.number, labels: record.labels))
+        }
+    }
+}
+
+extension Call {
+    /// Whether one of the three calls that give values would show the caller the parameter, or would have before its deletion.
+    ///
+    /// No key is asked: without decryption those calls need none.
+    package func mayRead(_ parameter: ChangedParameter, by rights: CallerRights) throws(APIError) -> Bool {
+        let (reader, id) = (ParameterReader(self, rights), parameter.id)
+        for action in [Action.getParameter, .getParameters] {
+            if (try? reader.require(action, on: id.arn(in: services.scope), tags: parameter.tags)) != nil { return true }
+        }
+        let path = id.name.path
+        let above = path.indices.filter { path[$0] == "/" }.map { String(path[...$0]) }
+        for (prefix, isRecursive) in above.suffix(1).map({ ($0, false) }) + above.map({ ($0, true) }) {
+            guard (try? reader.requireListing(of: prefix, isRecursive: isRecursive)) != nil else { continue }
+            if try !reader.isWithheld(id, tags: parameter.tags, isRecursive: isRecursive) { return true }
+        }
+        return false
+    }
+}

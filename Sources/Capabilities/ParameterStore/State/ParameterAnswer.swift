@@ -1,0 +1,105 @@
+internal import ByteCodec
+internal import State
+
+/// What a ``ParameterCommand`` has done. Its lists are in the order of the command's. It holds no text, for outcomes are stored unsealed.
+enum ParameterAnswer: StateAnswer {
+    case version(Int64)
+    /// Nil for a parameter that did not exist.
+    case deleted([ParameterType?])
+    /// - Parameter from: The version that had each label before.
+    case labelled(version: Int64, ParameterType, from: [Int64?])
+    /// Whether the version had each label.
+    case unlabelled([Bool])
+
+    static let tags = [40]
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        switch self {
+        case .version(let version):
+            bytes.write(UInt8(1))
+            bytes.write(version)
+        case .deleted(let types):
+            bytes.write(UInt8(2))
+            bytes.write(list: types) { $0.write(optional: $1) { $0.write($1.rawValue) } }
+        case .labelled(let version, let type, let former):
+            bytes.write(UInt8(3))
+            bytes.write(version)
+            bytes.write(type.rawValue)
+            bytes.write(list: former) { $0.write(optional: $1) { $0.write($1) } }
+        case .unlabelled(let flags):
+            bytes.write(UInt8(4))
+            bytes.write(list: flags) { $0.write($1) }
+        }
+    }
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        func optionals<Value>(_ reader: inout ByteReader, _ read: (inout ByteReader) throws(DecodingFailure) -> Value) throws(DecodingFailure)
+            -> [Value?]
+        {
+            try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.optional(read) }
+        }
+        switch try reader.number(UInt8.self) {
+        case 1: self = .version(try reader.number())
+        case 2: self = .deleted(try optionals(&reader) { reader throws(DecodingFailure) in try reader.choice() })
+        case 3:
+            let (version, type) = (try reader.number(Int64.self), try reader.choice() as ParameterType)
+            self = .labelled(version: version, type, from: try optionals(&reader) { reader throws(DecodingFailure) in try reader.number() })
+        case 4: self = .unlabelled(try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.flag() })
+        default: throw .unknownValue
+        }
+    }
+}
+
+/// Why a ``ParameterCommand`` is refused: `40 | case | version`.
+enum ParameterFailure: StateRefusal, Error {
+    case notFound
+    case alreadyExists
+    /// The parameter's settings are not those that the proposer has gone by.
+    case outdated
+    case tierIsFull(ParameterTier)
+    case versionNotFound(Int64)
+    case oldestVersionHasLabel(Int64)
+    case tooManyLabels
+    case tooManyTags
+
+    static let tags = [40]
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        let (kind, version): (UInt8, Int64?) =
+            switch self {
+            case .notFound: (1, nil)
+            case .alreadyExists: (2, nil)
+            case .outdated: (3, nil)
+            case .tierIsFull(.standard): (4, nil)
+            case .tierIsFull(.advanced): (5, nil)
+            case .versionNotFound(let version): (6, version)
+            case .oldestVersionHasLabel(let version): (7, version)
+            case .tooManyLabels: (8, nil)
+            case .tooManyTags: (9, nil)
+            }
+        bytes.write(kind)
+        if let version { bytes.write(version) }
+    }
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        self =
+            switch try reader.number(UInt8.self) {
+            case 1: .notFound
+            case 2: .alreadyExists
+            case 3: .outdated
+            case 4: .tierIsFull(.standard)
+            case 5: .tierIsFull(.advanced)
+            case 6: .versionNotFound(try reader.number())
+            case 7: .oldestVersionHasLabel(try reader.number())
+            case 8: .tooManyLabels
+            case 9: .tooManyTags
+            default: throw .unknownValue
+            }
+    }
+}
+
+extension StoreFailure {
+    static func parameter(_ failure: ParameterFailure) -> StoreFailure { .refusal(failure) }
+}

@@ -1,0 +1,206 @@
+internal import ByteCodec
+internal import Keyring
+internal import State
+
+/// A parameter's row: `format | id | number | log index | time | newest version | labels | tags`.
+extension ParameterRecord {
+    private static let format: UInt8 = 1
+
+    func encode(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(id)
+        bytes.write(number)
+        bytes.write(changeIndex)
+        bytes.write(changedAt)
+        bytes.write(current)
+        bytes.write(list: labels) {
+            $0.write($1.name)
+            $0.write($1.version)
+        }
+        bytes.write(list: tags) { $0.write($1) }
+    }
+
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            return ParameterRecord(
+                id: try reader.parameterID(), number: try reader.number(), changeIndex: try reader.number(), changedAt: try reader.timestamp(),
+                current: try reader.parameterVersion(),
+                labels: try reader.list(max: Int(Self.versionsMax) * Self.labelsPerVersionMax) { reader throws(DecodingFailure) in
+                    ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
+                }, tags: try reader.parameterTags())
+        }
+    }
+}
+
+/// The row of an older version: `format | id | version`. The id is there because the value is bound to the parameter's ARN.
+struct OlderVersion: Equatable {
+    private static let format: UInt8 = 1
+
+    let id: ParameterID
+    var version: ParameterVersion
+
+    static func key(of parameter: UInt64, _ version: Int64) -> ShortBytes {
+        ShortBytes {
+            $0.write(parameter)
+            $0.write(version)
+        }
+    }
+
+    func encode(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(id)
+        bytes.write(version)
+    }
+}
+
+extension OlderVersion {
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            return OlderVersion(id: try reader.parameterID(), version: try reader.parameterVersion())
+        }
+    }
+}
+
+/// An account's row: `format | standard (4) | advanced (4)`.
+extension ParameterCounts {
+    private static let format: UInt8 = 1
+
+    var encoded: ShortBytes {
+        ShortBytes {
+            $0.write(Self.format)
+            $0.write(standard)
+            $0.write(advanced)
+        }
+    }
+
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            return ParameterCounts(standard: try reader.number(), advanced: try reader.number())
+        }
+    }
+}
+
+/// A blob of KMS is as long as its value. Zeros fill it up to a multiple of this, so that the size of a row tells little about the value.
+private let blobBlockByteCount = 256
+private func fillerCount(after count: Int) -> Int { (blobBlockByteCount - count % blobBlockByteCount) % blobBlockByteCount }
+
+/// The parts that rows and commands share.
+extension [UInt8] {
+    mutating func write(_ id: ParameterID) {
+        write(id.account)
+        write(id.name.path)
+    }
+
+    mutating func write(_ settings: ParameterSettings) {
+        write(settings.type.rawValue)
+        write(settings.tier.rawValue)
+        write(optional: settings.keyID) { $0.write($1) }
+        write(optional: settings.allowedPattern) { $0.write($1) }
+        write(settings.dataType.rawValue)
+    }
+
+    mutating func write(_ policy: ParameterPolicy) {
+        func write(_ tag: UInt8, _ period: ParameterPolicy.Period) {
+            self.write(tag)
+            self.write(period.count)
+            self.write(period.unit.rawValue)
+        }
+        switch policy.rule {
+        case .expiration(let time):
+            self.write(UInt8(1))
+            self.write(time)
+        case .expirationNotification(let period): write(2, period)
+        case .noChangeNotification(let period): write(3, period)
+        }
+        self.write(policy.isFinished)
+    }
+
+    mutating func write(_ value: ParameterValue) {
+        switch value {
+        case .underDefaultKey(let value):
+            write(UInt8(1))
+            write(value.keyReference)
+            write(field: value.wrappedDataKey.span.bytes)
+            write(field: value.ciphertext.span.bytes)
+        case .underKMSKey(let reference, let blob):
+            write(UInt8(2))
+            write(reference)
+            write(field: blob, length: .uint32)
+            append(contentsOf: repeatElement(0, count: fillerCount(after: blob.count)))
+        }
+    }
+
+    fileprivate mutating func write(_ version: ParameterVersion) {
+        write(version.number)
+        write(version.createdAt)
+        write(version.author)
+        write(version.settings)
+        write(optional: version.description) { $0.write($1) }
+        write(list: version.policies) { $0.write($1) }
+        write(version.value)
+    }
+}
+
+extension ByteReader {
+    /// Of a description, a pattern, a key's name or a caller's ARN.
+    static let parameterTextBytesMax = 1_024 * Limits.bytesPerCharacter
+    private static let ciphertextBytesMax = ParameterTier.advanced.charactersMax * Limits.bytesPerCharacter + 1_024
+
+    mutating func parameterID() throws(DecodingFailure) -> ParameterID {
+        let (account, path) = (try account(), try text(max: ParameterName.byteCountMax))
+        guard path.utf8.first == ParameterName.slash, let name = try? ParameterName(path) else { throw .malformedText }
+        return ParameterID(account: account, name: name)
+    }
+
+    mutating func parameterLabel() throws(DecodingFailure) -> String { try text(max: 100) }
+
+    mutating func parameterTags() throws(DecodingFailure) -> [Tag] {
+        try list(max: ParameterRecord.tagsMax) { reader throws(DecodingFailure) in try reader.tag() }
+    }
+
+    mutating func parameterSettings() throws(DecodingFailure) -> ParameterSettings {
+        ParameterSettings(
+            type: try choice(), tier: try choice(), keyID: try optionalText(max: Self.parameterTextBytesMax),
+            allowedPattern: try optionalText(max: Self.parameterTextBytesMax), dataType: try choice())
+    }
+
+    mutating func parameterPolicies() throws(DecodingFailure) -> [ParameterPolicy] {
+        try list(max: ParameterPolicy.countMax) { reader throws(DecodingFailure) in
+            let rule: ParameterPolicy.Rule =
+                switch try reader.number(UInt8.self) {
+                case 1: .expiration(try reader.timestamp())
+                case 2: .expirationNotification(before: .init(count: try reader.number(), unit: try reader.choice()))
+                case 3: .noChangeNotification(after: .init(count: try reader.number(), unit: try reader.choice()))
+                default: throw .unknownValue
+                }
+            return ParameterPolicy(rule: rule, isFinished: try reader.flag())
+        }
+    }
+
+    mutating func parameterValue() throws(DecodingFailure) -> ParameterValue {
+        let (tag, reference) = (try number(UInt8.self), try text(max: 255))
+        switch tag {
+        case 1:
+            return .underDefaultKey(
+                EncryptedValue(
+                    keyReference: reference, wrappedDataKey: try field(max: Limits.wrappedDataKeyBytesMax)[...],
+                    ciphertext: try field(max: Self.ciphertextBytesMax)[...]))
+        case 2:
+            let blob = try field(length: .uint32, max: Self.ciphertextBytesMax)
+            guard try take(fillerCount(after: blob.count)).allSatisfy({ $0 == 0 }) else { throw .unknownValue }
+            return .underKMSKey(reference: reference, blob: blob)
+        default: throw .unknownValue
+        }
+    }
+
+    fileprivate mutating func parameterVersion() throws(DecodingFailure) -> ParameterVersion {
+        let number = try number(Int64.self)
+        guard number >= 1 else { throw .limitExceeded }
+        return ParameterVersion(
+            number: number, createdAt: try timestamp(), author: try text(max: Self.parameterTextBytesMax), settings: try parameterSettings(),
+            description: try optionalText(max: Self.parameterTextBytesMax), policies: try parameterPolicies(), value: try parameterValue())
+    }
+}

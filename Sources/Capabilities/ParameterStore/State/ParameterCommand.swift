@@ -1,0 +1,120 @@
+internal import ByteCodec
+internal import State
+
+/// A change of parameters. The first parameter is of the mutation's account, and so are the others.
+enum ParameterCommand: Equatable, Sendable {
+    struct Put: Equatable, Sendable {
+        var id: ParameterID
+        var overwrites: Bool
+        /// What the proposer has found, and made `settings` from; nil if it has found no parameter.
+        var former: ParameterSettings?
+        var settings: ParameterSettings
+        var value: ParameterValue
+        var author: String
+        /// Nil keeps what the parameter has. So below.
+        var description: String?
+        var policies: [ParameterPolicy]?
+        /// Of a new parameter.
+        var tags: [Tag]
+    }
+
+    /// Of names or labels in one command.
+    static let countMax = 10
+
+    case put(Put)
+    case delete([ParameterID])
+    /// - Parameter version: Nil for the newest.
+    case label(ParameterID, version: Int64?, [String])
+    case unlabel(ParameterID, version: Int64, [String])
+    case tag(ParameterID, [Tag])
+    case untag(ParameterID, [TagKey])
+    /// Carries out the policies that are due at the mutation's time.
+    case enforcePolicies(ParameterID)
+    /// Forgets the account's deleted parameters that no watcher can still ask for.
+    case forgetRemovals
+
+    var parameters: [ParameterID] {
+        switch self {
+        case .put(let put): [put.id]
+        case .delete(let ids): ids
+        case .label(let id, _, _), .unlabel(let id, _, _), .tag(let id, _), .untag(let id, _), .enforcePolicies(let id): [id]
+        case .forgetRemovals: []
+        }
+    }
+}
+
+/// `36 | case | members`.
+extension ParameterCommand: TaggedValue {
+    private enum Case: UInt8 {
+        case put = 1
+        case delete, label, unlabel, tag, untag, enforcePolicies, forgetRemovals
+    }
+
+    static let tags = [36]
+
+    func write(to bytes: inout [UInt8]) {
+        func begin(_ kind: Case, _ id: ParameterID? = nil) {
+            bytes.write(UInt8(Self.tags[0]))
+            bytes.write(kind.rawValue)
+            if let id { bytes.write(id) }
+        }
+        switch self {
+        case .put(let put):
+            begin(.put, put.id)
+            bytes.write(put.overwrites)
+            bytes.write(optional: put.former) { $0.write($1) }
+            bytes.write(put.settings)
+            bytes.write(put.value)
+            bytes.write(put.author)
+            bytes.write(optional: put.description) { $0.write($1) }
+            bytes.write(optional: put.policies) { $0.write(list: $1) { $0.write($1) } }
+            bytes.write(list: put.tags) { $0.write($1) }
+        case .delete(let ids):
+            begin(.delete)
+            bytes.write(list: ids) { $0.write($1) }
+        case .label(let id, let version, let labels):
+            begin(.label, id)
+            bytes.write(optional: version) { $0.write($1) }
+            bytes.write(list: labels) { $0.write($1) }
+        case .unlabel(let id, let version, let labels):
+            begin(.unlabel, id)
+            bytes.write(version)
+            bytes.write(list: labels) { $0.write($1) }
+        case .tag(let id, let tags):
+            begin(.tag, id)
+            bytes.write(list: tags) { $0.write($1) }
+        case .untag(let id, let keys):
+            begin(.untag, id)
+            bytes.write(list: keys) { $0.write($1) }
+        case .enforcePolicies(let id): begin(.enforcePolicies, id)
+        case .forgetRemovals: begin(.forgetRemovals)
+        }
+    }
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        func labels(_ reader: inout ByteReader) throws(DecodingFailure) -> [String] {
+            try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterLabel() }
+        }
+        switch try reader.choice() as Case {
+        case .put:
+            self = .put(
+                Put(
+                    id: try reader.parameterID(), overwrites: try reader.flag(),
+                    former: try reader.optional { reader throws(DecodingFailure) in try reader.parameterSettings() },
+                    settings: try reader.parameterSettings(), value: try reader.parameterValue(),
+                    author: try reader.text(max: ByteReader.parameterTextBytesMax),
+                    description: try reader.optionalText(max: ByteReader.parameterTextBytesMax),
+                    policies: try reader.optional { reader throws(DecodingFailure) in try reader.parameterPolicies() },
+                    tags: try reader.parameterTags()))
+        case .delete: self = .delete(try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterID() })
+        case .label:
+            let (id, version) = (try reader.parameterID(), try reader.optional { reader throws(DecodingFailure) in try reader.number(Int64.self) })
+            self = .label(id, version: version, try labels(&reader))
+        case .unlabel: self = .unlabel(try reader.parameterID(), version: try reader.number(), try labels(&reader))
+        case .tag: self = .tag(try reader.parameterID(), try reader.parameterTags())
+        case .untag: self = .untag(try reader.parameterID(), try reader.list { reader throws(DecodingFailure) in try reader.tagKey() })
+        case .enforcePolicies: self = .enforcePolicies(try reader.parameterID())
+        case .forgetRemovals: self = .forgetRemovals
+        }
+    }
+}

@@ -1,0 +1,97 @@
+internal import ByteCodec
+internal import Crypto
+internal import State
+
+enum ParameterType: UInt8, CaseIterable, Sendable {
+    case string = 1
+    case stringList = 2
+    case secureString = 3
+
+    var name: String {
+        switch self {
+        case .string: "String"
+        case .stringList: "StringList"
+        case .secureString: "SecureString"
+        }
+    }
+}
+
+enum ParameterTier: UInt8, CaseIterable, Sendable {
+    case standard = 1
+    case advanced = 2
+
+    var name: String { self == .standard ? "Standard" : "Advanced" }
+    var charactersMax: Int { self == .standard ? 4_096 : 8_192 }
+    /// For each account.
+    var parametersMax: UInt32 { self == .standard ? 10_000 : 100_000 }
+}
+
+/// How a value is checked and encrypted. Only its proposer has the plaintext, so a write names the settings that it has gone by.
+struct ParameterSettings: Equatable, Sendable {
+    var type: ParameterType
+    var tier: ParameterTier
+    /// Of a SecureString, as the caller gave it.
+    var keyID: String?
+    var allowedPattern: String?
+    var dataType: DataType
+}
+
+struct ParameterVersion: Equatable, Sendable {
+    /// Counts from 1, without gaps.
+    var number: Int64
+    var createdAt: Timestamp
+    /// The ARN of the caller.
+    var author: String
+    var settings: ParameterSettings
+    var description: String?
+    var policies: [ParameterPolicy]
+    var value: ParameterValue
+}
+
+struct ParameterLabel: Equatable, Sendable {
+    let name: String
+    var version: Int64
+}
+
+/// A parameter with its newest version: one row, which is all that most reads need. Each older version has a row of its own.
+struct ParameterRecord: Equatable, Sendable {
+    static let versionsMax: Int64 = 100
+    static let labelsPerVersionMax = 10
+    static let tagsMax = 50
+
+    let id: ParameterID
+    /// Keys its older versions.
+    let number: UInt64
+    /// The log index and the time of its last change of any kind, for watchers.
+    var changeIndex: UInt64
+    var changedAt: Timestamp
+    var current: ParameterVersion
+    var labels: [ParameterLabel]
+    var tags: [Tag]
+
+    /// The numbers of the versions that are kept.
+    var versions: ClosedRange<Int64> { max(1, current.number - Self.versionsMax + 1)...current.number }
+
+    func version(labelled label: String) -> Int64? { labels.first { $0.name == label }?.version }
+    func labels(of version: Int64) -> [String] { labels.filter { $0.version == version }.map(\.name) }
+}
+
+/// How many parameters an account has.
+struct ParameterCounts: Equatable, Sendable {
+    var standard: UInt32 = 0
+    var advanced: UInt32 = 0
+
+    subscript(tier: ParameterTier) -> UInt32 {
+        get { tier == .standard ? standard : advanced }
+        set { if tier == .standard { standard = newValue } else { advanced = newValue } }
+    }
+}
+
+extension Digest {
+    /// A write's ``Permit/protection``: all that policies may ask about some parameters. One that does not exist has no tags.
+    init(tagsOfParameters lists: [[Tag]]) {
+        var bytes: [UInt8] = []
+        for tags in lists { bytes.write(list: tags) { $0.write($1) } }
+        self = SHA256.hash(bytes.span.bytes)
+    }
+}

@@ -1,0 +1,55 @@
+internal import ByteCodec
+internal import Keyring
+internal import LMDB
+internal import State
+
+/// Queries for parameters.
+extension StateStore {
+    func parameter(_ id: ParameterID) throws -> ParameterRecord? { try environment.read { txn in try parameter(id, in: txn) } }
+
+    func parameter(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterRecord? {
+        try parameter(at: id.key.span.bytes, in: txn)
+    }
+
+    func parameter(at key: RawSpan, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterRecord? {
+        guard let sealed = try tables.parameters.raw.get(key, in: txn) else { return nil }
+        return try parameter(sealed: sealed, at: key)
+    }
+
+    func parameter(sealed: RawSpan, at key: RawSpan) throws -> ParameterRecord {
+        let table = tables.parameters
+        let row = try keyring.openRecord(sealed, table: table.name, key: key)
+        return try decode(table) { try ParameterRecord(decoding: row.span.bytes) }
+    }
+
+    /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/versions``.
+    func version(_ number: Int64, of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterVersion? {
+        guard number != record.current.number else { return record.current }
+        guard record.versions.contains(number) else { return nil }
+        let table = tables.parameterVersions
+        guard let row = try open(table, key: OlderVersion.key(of: record.number, number).span.bytes, in: txn) else {
+            throw StoreError.corrupted(table: table.name)
+        }
+        return try decode(table) { try OlderVersion(decoding: row.span.bytes).version }
+    }
+
+    func parameterCounts(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterCounts {
+        guard let row = try tables.parameterCounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else { return ParameterCounts() }
+        return try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }
+    }
+
+    /// Of each account that has had a parameter.
+    func parameterCounts() throws -> [(account: AccountID, counts: ParameterCounts)] {
+        var all: [(account: AccountID, counts: ParameterCounts)] = []
+        try environment.read { txn in
+            try tables.parameterCounts.raw.forEach(in: txn) { key, row in
+                guard let account = StateKeys.number(decoding: key).flatMap(AccountID.init(rawValue:)) else {
+                    throw StoreError.corrupted(table: tables.parameterCounts.name)
+                }
+                all.append((account, try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }))
+                return .continue
+            }
+        }
+        return all
+    }
+}

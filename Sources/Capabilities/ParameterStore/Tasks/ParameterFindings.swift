@@ -1,0 +1,69 @@
+internal import LMDB
+internal import Operator
+internal import State
+
+/// The notifications of policies, for as long as their cause lasts, and tiers that are nearly full. Only the listed parameters are read.
+struct ParameterFindings {
+    /// Of one code, in all accounts together.
+    private static let listedInAllMax = 200
+
+    let store: StateStore
+    let now: Timestamp
+
+    func all() throws -> [Finding] { try notices() + fullTiers() }
+
+    private func notices() throws -> [Finding] {
+        try store.withIndex(PolicyGroup.self) { index, txn in
+            var accounts: Set<AccountID> = []
+            for case .notice(_, let account) in index.entries.keys { accounts.insert(account) }
+            var findings: [Finding] = []
+            for notice in PolicyGroup.Notice.allCases {
+                var room = Self.listedInAllMax
+                for account in accounts.sorted() {
+                    let due = index.entries(of: .notice(notice, account), before: now)
+                    let listed = due.prefix(min(room, Finding.listedMax))
+                    room -= listed.count
+                    for entry in listed {
+                        if let record = try store.parameter(at: entry.key.span.bytes, in: txn) {
+                            findings.append(finding(notice, record, entry.time))
+                        }
+                    }
+                    guard due.count > listed.count else { continue }
+                    let rest = Finding(notice.code, notice.severity, owner: .account(account), text: "", advice: "", isConfidential: true)
+                    findings.append(rest.andMore(due.count - listed.count))
+                }
+            }
+            return findings
+        }
+    }
+
+    private func finding(_ notice: PolicyGroup.Notice, _ record: ParameterRecord, _ since: Timestamp) -> Finding {
+        let arn = record.id.arn(in: store.scope)
+        let put = "aws ssm put-parameter --name \(record.id.name.path) --overwrite --value file://FILE"
+        let (text, advice) =
+            switch notice {
+            case .expiresSoon:
+                ("The parameter will be deleted at \(record.current.expiration?.isoText ?? "its expiration").", put + " --policies file://POLICIES")
+            case .unchanged: ("The parameter has not changed since \(record.current.createdAt.isoText), which is longer than its policy allows.", put)
+            }
+        return Finding(
+            notice.code, notice.severity, subject: arn, owner: .resource(record.id.account, arn: arn),
+            text: text, advice: advice, since: since, isConfidential: true)
+    }
+
+    private func fullTiers() throws -> [Finding] {
+        try store.parameterCounts().flatMap { account, counts in
+            ParameterTier.allCases.filter { counts[$0] >= $0.parametersMax / 10 * 9 }.map { tier in
+                Finding(
+                    "parameter-tier-nearly-full", .advice, subject: "\(tier.name) tier of account \(account)", owner: .account(account),
+                    text: "The account has \(counts[tier]) parameters in this tier, which holds \(tier.parametersMax).",
+                    advice: "Delete parameters that nobody uses" + (tier == .standard ? ", or create new ones with --tier Advanced." : "."))
+            }
+        }
+    }
+}
+
+extension PolicyGroup.Notice {
+    fileprivate var code: String { self == .expiresSoon ? "parameter-expires-soon" : "parameter-unchanged" }
+    fileprivate var severity: Finding.Severity { self == .expiresSoon ? .warning : .advice }
+}
