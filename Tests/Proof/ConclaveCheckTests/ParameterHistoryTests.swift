@@ -4,18 +4,18 @@ import Testing
 
 @Suite("Histories of a parameter")
 struct ParameterHistoryTests {
-    private func history(_ steps: (inout Lines) -> Void) throws -> Int32 {
+    private func history(_ steps: (inout Lines) -> Void) throws -> Int {
         var lines = Lines()
         lines.write("create", 7, version: 1)
         steps(&lines)
-        return try lines.exitCode()
+        return Int(try lines.exitCode())
     }
 
     @Test("each write takes the next version", arguments: [(1, 1), (2, 0), (3, 1)])
-    func nextVersion(version: Int, exitCode: Int32) throws { #expect(try history { $0.write("put", 8, version: version) } == exitCode) }
+    func nextVersion(version: Int, exitCode: Int) throws { #expect(try history { $0.write("put", 8, version: version) } == exitCode) }
 
     @Test("a write of unknown outcome explains a gap, unless the end lacks it", arguments: [("[]", 0), ("[8]", 1)])
-    func gap(absent: String, exitCode: Int32) throws {
+    func gap(absent: String, exitCode: Int) throws {
         let found = try history { lines in
             lines.add("parameter", "p", "put", #"{"value":8}"#, "unknown")
             lines.write("put", 9, version: 3)
@@ -25,7 +25,7 @@ struct ParameterHistoryTests {
     }
 
     @Test("a refused creation takes no version, and a read has the newest", arguments: [(7, 1, 0), (7, 2, 1), (8, 2, 1), (0, 0, 1)])
-    func refusal(value: Int, version: Int, exitCode: Int32) throws {
+    func refusal(value: Int, version: Int, exitCode: Int) throws {
         let found = try history { lines in
             lines.add("parameter", "p", "create", #"{"value":8}"#, "ok", #"{"done":false}"#)
             lines.add("parameter", "p", "get", "{}", "ok", #"{"value":\#(value),"version":\#(version)}"#)
@@ -34,7 +34,7 @@ struct ParameterHistoryTests {
     }
 
     @Test("after a deletion the count begins again", arguments: [(1, 0), (2, 1)])
-    func deletion(version: Int, exitCode: Int32) throws {
+    func deletion(version: Int, exitCode: Int) throws {
         let found = try history { lines in
             lines.add("parameter", "p", "delete", "{}", "ok", #"{"done":true}"#)
             lines.add("parameter", "p", "delete", "{}", "ok", #"{"done":false}"#)
