@@ -1,16 +1,34 @@
 internal import API
+internal import ParameterStore
 internal import Secrets
 internal import State
+
+/// All that one call watches.
+struct Watched: Sendable {
+    let secrets: WatchedSecrets
+    let parameters: WatchedParameters
+    /// Of both. A secret and a parameter of one name wake each other's watchers, who then find nothing.
+    let filter: ResourceFilter
+
+    init(_ secrets: WatchedSecrets, _ parameters: WatchedParameters) {
+        (self.secrets, self.parameters) = (secrets, parameters)
+        let (one, other) = (secrets.filter, parameters.filter)
+        filter = ResourceFilter(names: one.names.union(other.names), prefixes: one.prefixes + other.prefixes)
+    }
+}
 
 /// What a watcher may know of a part of the log.
 struct Heard: Sendable {
     /// Most changes in an answer, unless the last entry of the log has made more.
     static let changesMax = 250
 
-    var changes: [ChangedSecret] = []
-    /// The log index up to which `changes` is complete.
+    var secrets: [ChangedSecret] = []
+    var parameters: [ChangedParameter] = []
+    /// The log index up to which both lists are complete.
     var position: UInt64
     var mustReadAgain = false
+
+    var count: Int { secrets.count + parameters.count }
 
     /// Finds the changes, and then takes the caller's rights. So the rights are at least as new as each change, and whoever has lost a right
     /// before a change does not hear of that change. Runs on any thread.
@@ -20,23 +38,42 @@ struct Heard: Sendable {
     ///   - limit: Most changes to decide about.
     /// - Returns: Nil if it takes more than about `effortMax` microseconds.
     static func search(
-        _ watched: WatchedSecrets, after position: UInt64, through end: UInt64, limit: Int, effortMax: Int, _ call: Call
+        _ watched: Watched, after position: UInt64, through end: UInt64, limit: Int, effortMax: Int, _ call: Call
     ) throws(APIError) -> Heard? {
-        switch try call.store.ask({ try $0.changes(of: watched, after: position, through: end, limit: limit, effortMax: effortMax) }) {
-        case .tooCostly: return nil
-        case .forgotten: return Heard(position: end, mustReadAgain: true)
-        case .found(let found, let through):
-            var heard = Heard(position: through)
-            guard !found.isEmpty else { return heard }
-            let rights = try WatchSecrets.rights(of: call)
-            for secret in found {
-                if heard.changes.count >= changesMax, let last = heard.changes.last?.index, last < secret.index {
-                    heard.position = last
-                    break
-                }
-                if let shown = try call.readable(secret, by: rights) { heard.changes.append(shown) }
-            }
-            return heard
+        let found = try call.store.ask { store in
+            (
+                try store.changes(of: watched.secrets, after: position, through: end, limit: limit, effortMax: effortMax),
+                try store.changes(of: watched.parameters, after: position, through: end, limit: limit, effortMax: effortMax)
+            )
         }
+        switch found {
+        case (.forgotten, _), (_, .forgotten): return Heard(position: end, mustReadAgain: true)
+        case (.tooCostly, _), (_, .tooCostly): return nil
+        case (.found(let secrets, let one), .found(let parameters, let other)):
+            return try readable(secrets[...], parameters[...], through: min(one, other), call)
+        }
+    }
+
+    /// Goes through both lists in the order of the log.
+    private static func readable(
+        _ secrets: ArraySlice<ChangedSecret>, _ parameters: ArraySlice<ChangedParameter>, through end: UInt64, _ call: Call
+    ) throws(APIError) -> Heard {
+        var (heard, secrets, parameters) = (Heard(position: end), secrets, parameters)
+        guard !secrets.isEmpty || !parameters.isEmpty else { return heard }
+        let rights = try WatchSecrets.rights(of: call)
+        while case let index = min(secrets.first?.index ?? .max, parameters.first?.index ?? .max), index <= end {
+            while secrets.first?.index == index {
+                if let shown = try call.readable(secrets.removeFirst(), by: rights) { heard.secrets.append(shown) }
+            }
+            while parameters.first?.index == index {
+                let parameter = parameters.removeFirst()
+                if try call.mayRead(parameter, by: rights) { heard.parameters.append(parameter) }
+            }
+            guard heard.count < changesMax else {
+                heard.position = index
+                break
+            }
+        }
+        return heard
     }
 }

@@ -2,11 +2,12 @@ internal import API
 internal import AuditRecords
 internal import JSON
 internal import NIOCore
+internal import ParameterStore
 internal import Policies
 internal import Secrets
 internal import State
 
-/// Waits for changes of secrets, and tells of those that the caller may read: see docs/reference/watch-api.md.
+/// Waits for changes of secrets and parameters, and tells of those that the caller may read: see docs/reference/watch-api.md.
 enum WatchSecrets: Operation {
     static let name = "WatchSecrets"
     /// It tells nothing that the caller could not learn by polling, so it needs no Allow of its own.
@@ -17,30 +18,37 @@ enum WatchSecrets: Operation {
     struct Input: InputStructure {
         let secretIDs: [String]
         let prefixes: [String]
+        let parameterNames: [String]
+        let parameterPaths: [String]
         let cursor: String?
         let waitSeconds: Int64
 
         init(reading members: inout Members) {
             secretIDs = members.optional("SecretIds", StringListShape(count: 0...1_000, element: StringShape(1...2_048))) ?? []
             prefixes = members.optional("Prefixes", StringListShape(count: 0...100, element: StringShape(0...Limits.nameBytesMax))) ?? []
+            parameterNames = members.optional("ParameterNames", StringListShape(count: 0...1_000, element: StringShape(1...2_048))) ?? []
+            parameterPaths = members.optional("ParameterPaths", StringListShape(count: 0...100, element: StringShape(1...2_048))) ?? []
             cursor = members.optional("Cursor", StringShape(1...256))
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...300)) ?? 20
         }
     }
 
     struct Output: OutputStructure {
-        var changes: [ChangedSecret] = []
+        let heard: Heard
         let cursor: String
-        var mustReadAgain = false
+        let scope: ARNScope
 
         func write(to json: inout JSONWriter) {
-            json.member("Changes", objects: changes.map(Change.init))
+            json.member("Changes", objects: heard.secrets.map(Change.init))
+            if !heard.parameters.isEmpty {
+                json.array("ParameterChanges", heard.parameters) { json, parameter in json.object { parameter.write(to: &$0, in: scope) } }
+            }
             json.member("Cursor", cursor)
-            if mustReadAgain { json.member("ReadAgain", true) }
+            if heard.mustReadAgain { json.member("ReadAgain", true) }
         }
     }
 
-    static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { answer.readableBytesView.starts(with: #"{"Changes":[]"#.utf8) }
+    static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { answer.readableBytesView.starts(with: #"{"Changes":[],"Cursor""#.utf8) }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
@@ -55,15 +63,20 @@ enum WatchSecrets: Operation {
             let cursors = Cursors(of: call.account, history: try call.store.ask(History.name), call.services.pageTokens)
             // Behind the barrier, this node has applied all that any cursor of this history can name.
             let applied = call.services.state.applier.appliedIndex
+            let scope = call.services.scope
             guard let cursor, let position = try cursors.index(of: cursor, now: call.now), position <= applied else {
-                return .now(Output(cursor: cursors.cursor(at: applied, now: call.now), mustReadAgain: true))
+                let heard = Heard(position: applied, mustReadAgain: true)
+                return .now(Output(heard: heard, cursor: cursors.cursor(at: applied, now: call.now), scope: scope))
             }
             // The client then comes back with its next session.
             let wait = TimeAmount.milliseconds(min(waitSeconds * 1_000, call.sessionMillisecondsLeft ?? .max))
             return try Watcher(call, watched, after: position, acknowledged: applied).run(for: wait).map { found in
                 let call = call.resumed()
-                call.state.audit?.add { fields in for change in found.changes { fields.add(secret: change.arn) } }
-                return Output(changes: found.changes, cursor: cursors.cursor(at: found.position, now: call.now), mustReadAgain: found.mustReadAgain)
+                call.state.audit?.add { fields in
+                    for secret in found.secrets { fields.add(secret: secret.arn) }
+                    for parameter in found.parameters { fields.add(.resource, parameter.id.arn(in: scope)) }
+                }
+                return Output(heard: found, cursor: cursors.cursor(at: found.position, now: call.now), scope: scope)
             }
         }
     }
@@ -78,9 +91,11 @@ enum WatchSecrets: Operation {
         return rights
     }
 
-    private static func watched(_ input: Input, _ call: Call) throws(APIError) -> WatchedSecrets {
-        guard !input.secretIDs.isEmpty || !input.prefixes.isEmpty else {
-            throw APIError(.invalidParameter, "Give at least one entry in SecretIds or Prefixes. The empty prefix stands for all secrets.")
+    private static func watched(_ input: Input, _ call: Call) throws(APIError) -> Watched {
+        guard ![input.secretIDs, input.prefixes, input.parameterNames, input.parameterPaths].allSatisfy(\.isEmpty) else {
+            throw APIError(
+                .invalidParameter,
+                "Give at least one entry in SecretIds or Prefixes, or in ParameterNames or ParameterPaths. The empty prefix stands for all secrets.")
         }
         guard input.prefixes.allSatisfy({ $0.isEmpty || SecretName($0) != nil }) else { throw .invalidName }
         var addresses: [SecretAddress] = []
@@ -90,7 +105,16 @@ enum WatchSecrets: Operation {
             }
             addresses.append(address)
         }
-        return WatchedSecrets(addresses, prefixes: input.prefixes, in: call.account)
+        let (ids, paths) = (input.parameterNames.compactMap { ParameterID(watched: $0, call) }, input.parameterPaths.compactMap(ParameterPath.init))
+        guard ids.count == input.parameterNames.count else {
+            throw APIError(
+                .invalidParameter,
+                "ParameterNames takes names and ARNs of this account's parameters, without a version or label. Watch a secret by SecretIds.")
+        }
+        guard paths.count == input.parameterPaths.count else {
+            throw APIError(.invalidParameter, "ParameterPaths takes paths such as /prod/app, or / for all parameters. Watch secrets by Prefixes.")
+        }
+        return Watched(WatchedSecrets(addresses, prefixes: input.prefixes, in: call.account), WatchedParameters(ids, paths: paths, in: call.account))
     }
 }
 

@@ -1,10 +1,9 @@
 internal import API
 internal import NIOCore
-internal import Secrets
 internal import State
 internal import Synchronization
 
-/// One call that waits. It looks at the state when the ``ChangeFeed`` names one of its secrets, and answers when its caller may hear of that.
+/// One call that waits. It looks at the state when the ``ChangeFeed`` names something that it watches, and answers if its caller may hear of it.
 ///
 /// Neither the time of an answer nor its text tells of a change that the caller may not hear of.
 ///
@@ -24,7 +23,7 @@ final class Watcher: @unchecked Sendable {
     private static let overtime = TimeAmount.seconds(2)
 
     private let call: Call
-    private let watched: WatchedSecrets
+    private let watched: Watched
     /// What was acknowledged before the call is in its answer, however short the wait.
     private let acknowledged: UInt64
     private let isOver = Atomic(false)
@@ -44,7 +43,7 @@ final class Watcher: @unchecked Sendable {
     private var watchers: Watchers { call.services.state.component(Watchers.self) }
 
     /// - Parameter call: Behind the read barrier.
-    init(_ call: Call, _ watched: WatchedSecrets, after position: UInt64, acknowledged: UInt64) {
+    init(_ call: Call, _ watched: Watched, after position: UInt64, acknowledged: UInt64) {
         (self.call, self.watched, self.position, self.acknowledged) = (call, watched, position, acknowledged)
     }
 
@@ -101,7 +100,7 @@ final class Watcher: @unchecked Sendable {
     private func take(_ found: Result<Heard?, APIError>, through end: UInt64, _ afterWakeUp: Bool) {
         do throws(APIError) {
             guard let heard = try found.get() else { throw .internalFailure }
-            guard heard.changes.isEmpty, !heard.mustReadAgain else { return try answer(heard) }
+            guard heard.count == 0, !heard.mustReadAgain else { return try answer(heard) }
             position = heard.position
             if position < end {
                 limit = Self.limits.later
