@@ -28,8 +28,8 @@ def cluster(tmp_path_factory):
         made.end()
 
 
-def planned(sm, name, value, key):
-    """A secret whose next reads are answered by plans, which begin when the day of a read is stored."""
+def read_once(sm, name, value, key):
+    """A secret that was read, and whose key the node therefore has in its cache."""
     sm.create_secret(Name=name, SecretString=value, KmsKeyId=key)
     wait_for_access(lambda: sm.get_secret_value(SecretId=name), lambda: "LastAccessedDate" in sm.describe_secret(SecretId=name))
 
@@ -37,7 +37,7 @@ def planned(sm, name, value, key):
 def test_a_right_to_the_key_ends_on_every_node_at_once(cluster, name, value):
     first = cluster.nodes[0]
     kms, key, ann = first.client(service="kms"), make_key(first), user(first, "secretsmanager:*")
-    planned(first.client(), name, value, key)
+    read_once(first.client(), name, value, key)
     clients = [as_somebody(node, ann.credentials) for node in cluster.nodes]
 
     def reads():
@@ -96,7 +96,7 @@ class Readers:
 def test_a_key_is_disabled_enabled_rotated_and_deleted_under_load_while_the_leader_is_killed(cluster, name, value):
     leader, others = cluster.leader_and_others()
     kms, sm, key = others[0].client(service="kms"), others[1].client(), make_key(cluster)
-    planned(sm, name, value, key)
+    read_once(sm, name, value, key)
     written = {"SecretId": sm.create_secret(Name=new_name(), KmsKeyId=key)["Name"], "SecretString": value}
     readers = Readers(name, value)
 

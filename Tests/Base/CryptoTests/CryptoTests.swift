@@ -110,10 +110,10 @@ struct AESGCMTests {
         #expect(reveal(opened) == bytes(plaintext))
     }
 
-    @Test("a key that is kept opens message after message, also after one that it refused")
-    func openingKey() throws {
+    @Test("message after message is opened into lent memory, also after one that was refused")
+    func openingInPlace() throws {
         for vector in Self.vectors {
-            let key = AESGCM.OpeningKey(secret(vector.key))
+            let key = secret(vector.key)
             let sealed = bytes(vector.sealed)
             let plaintext = bytes(vector.plaintext)
             var altered = sealed
@@ -121,9 +121,8 @@ struct AESGCMTests {
             var space = [UInt8](repeating: 0xEE, count: max(plaintext.count, 1))
             func open(_ sealed: [UInt8]) -> Bool {
                 space.withUnsafeMutableBytes { space in
-                    let count = try? key.open(
-                        sealed.span.bytes, nonce: bytes(vector.nonce).span.bytes, aad: bytes(vector.aad).span.bytes, into: space)
-                    return count == plaintext.count
+                    let (nonce, aad) = (bytes(vector.nonce), bytes(vector.aad))
+                    return (try? AESGCM.open(sealed.span.bytes, key: key.bytes, nonce: nonce.span.bytes, aad: aad.span.bytes, to: space)) != nil
                 }
             }
             #expect(open(sealed) && Array(space.prefix(plaintext.count)) == plaintext)
@@ -131,7 +130,6 @@ struct AESGCMTests {
             #expect(!open(Array(sealed.prefix(15))))
             #expect(open(sealed) && Array(space.prefix(plaintext.count)) == plaintext)
         }
-        #expect(AESGCM.OpeningKey(SecretBytes.random(count: 32)).description == "<redacted>")
     }
 
     @Test("any flipped bit, and any truncation, is the same refusal")

@@ -9,10 +9,14 @@ import Testing
 @testable import API
 
 @testable import APISupport
+@testable import Access
 @testable import Crypto
 
+@testable import HTTPServer
+@testable import HTTPSupport
 @testable import Secrets
 
+@testable import SecretsManager
 @testable import State
 
 @Suite("Rights that are taken away while calls go on", .timeLimit(.minutes(5)))
@@ -105,7 +109,7 @@ struct AccessRaceTests {
     }
 
     /// The change is applied, and nobody can read it yet.
-    @Test func `a remembered answer is not given by a policy that has changed`() async throws {
+    @Test func `an answer is not given by a policy that has changed`() async throws {
         let service = try TestService()
         try await service.create("s")
         let user = try await service.makeUser("u")
@@ -115,7 +119,6 @@ struct AccessRaceTests {
             #expect(try await service.call("GetSecretValue", json: question, as: user).status == 200)
             try await service.storeAccessDays()
         }
-        #expect(service.plan(for: question)?.resource.as(SecretResource.self)?.facts?.policy != nil)
         let key = SecretKey(account: Self.account, name: try #require(SecretName("s")))
         let secret = try #require(try service.store.reference(at: SecretAddress(key: key)))
         let middle = DispatchSemaphore(value: 0)
@@ -167,6 +170,45 @@ struct AccessRaceTests {
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "new")
     }
 
+    /// The right ends and the value changes between the look at the caller's rights and the snapshot.
+    @Test func `a read whose snapshot is newer than its rights is repeated`() async throws {
+        let service = try TestService()
+        try await service.create("s", "old")
+        let user = try await service.makeUser("u", policy: Document.everything)
+        let changes = [try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }.0, try put("new", in: service)]
+        let keys = AccessKeyDirectory(service.services, logger: service.services.state.logger)
+        let principal = try #require(keys.find(user.accessKeyID)?.principal)
+        let (log, eventLoop, services, now) = (service.log, service.eventLoop, service.services, service.now)
+        let verifier = RequestVerifier(region: services.scope.region, service: "secretsmanager") { _, _ in nil }
+        let endpoint = Endpoint(.secretsManager, GetSecretValue.self, verifier, RequestCounts())
+        let runs = Atomic(0)
+        let discarded = Atomic(0)
+        let outcome = try await eventLoop.submit {
+            var call = withRequest(method: "POST", path: "/", headers: [("host", TestService.host)], body: "{}", client: ClientPresence()) {
+                Call($0, from: principal, to: endpoint, at: now, on: eventLoop, services)
+            }
+            call.state.isCurrent = true
+            return Reply<OpenValue>.result { () throws(APIError) in
+                try services.authorizer.read(call.key(ofSecret: "s"), call, discarding: { _ in discarded.add(1, ordering: .relaxed) }) {
+                    call, rights throws(APIError) in
+                    for change in runs.add(1, ordering: .relaxed).newValue == 1 ? changes : [] {
+                        let done = DispatchSemaphore(value: 0)
+                        log.propose(change) { _ in log.applier.whenEverythingIsVisible { done.signal() } }
+                        done.wait()
+                    }
+                    return try call.value(ofSecret: "s", VersionSelector(), rights)
+                }
+            }
+        }.flatMap { reply in
+            switch reply {
+            case .now(let result): eventLoop.makeSucceededFuture(result)
+            case .later(let future): future
+            }
+        }.get()
+        #expect(throws: APIError.self) { try outcome.get() }
+        #expect([runs.load(ordering: .relaxed), discarded.load(ordering: .relaxed)] == [2, 1])
+    }
+
     private func mutation(_ command: Command, in service: TestService) -> Mutation {
         Mutation(account: Self.account, at: service.now, keyTerm: service.store.keyring.currentTerm, command: command)
     }
@@ -180,12 +222,12 @@ struct AccessRaceTests {
         return mutation(.putSecretValue(.init(secret: secret, version: version, stages: nil)), in: service)
     }
 
-    @Test func `a right that is given counts at once, also for answers that are remembered`() async throws {
+    @Test func `a right that is given counts at once, also for a secret that was just read`() async throws {
         let service = try TestService()
         try await service.create("s")
         let question = #"{"SecretId":"s"}"#
         let (user, reader) = (try await service.makeUser("u"), try await service.makeUser("r", policy: Document.everything))
-        try await service.readUntilPlanned(question)
+        try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<2 { #expect(try await service.call("GetSecretValue", json: question, as: reader).status == 200) }
         for _ in 0..<3 {
             #expect(try await service.call("GetSecretValue", json: question, as: user).refusal.type == "AccessDeniedException")
@@ -195,13 +237,13 @@ struct AccessRaceTests {
         }
     }
 
-    @Test func `a right that depends on the time ends in time, also for answers that are remembered`() async throws {
+    @Test func `a right that depends on the time ends in time, also for a secret that was just read`() async throws {
         let service = try TestService()
         try await service.create("s")
         let question = #"{"SecretId":"s"}"#
         let policy = Document.of(Document.statement(if: #"{"DateLessThan":{"aws:CurrentTime":"2026-01-02T03:05:00Z"}}"#))
         let user = try await service.makeUser("u", policy: policy)
-        try await service.readUntilPlanned(question)
+        try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<3 { #expect(try await service.call("GetSecretValue", json: question, as: user).status == 200) }
         service.advance(milliseconds: 60_000)
         #expect(try await service.call("GetSecretValue", json: question, as: user).refusal.type == "AccessDeniedException")

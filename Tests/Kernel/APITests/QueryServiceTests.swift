@@ -68,7 +68,7 @@ struct QueryServiceTests {
 
 @Suite("One path for every request", .timeLimit(.minutes(5)))
 struct RequestPathTests {
-    @Test func `a batch passes the read barrier once, and so does a read whose plan is no good any more`() async throws {
+    @Test func `a batch passes the read barrier once, and so does a read of what has just changed`() async throws {
         let holder = Held()
         let service = try TestService { inner in holder.keep(InterposedLog(inner)) }
         let log = try #require(holder.log.withLock { $0 })
@@ -82,20 +82,20 @@ struct RequestPathTests {
         }
 
         let question = #"{"SecretId":"a"}"#
-        try await service.readUntilPlanned(question)
+        try await service.ok("GetSecretValue", ["SecretId": "a"])
         try await service.put("a", "new")
         before = log.barrierCount.load(ordering: .relaxed)
         #expect(try await service.call("GetSecretValue", json: question).string("SecretString") == "new")
         #expect(log.barrierCount.load(ordering: .relaxed) == before + 1)
     }
 
-    @Test func `what is remembered is not told to a caller who may not read it`() async throws {
+    @Test func `what others have just read is not told to a caller who may not read it`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
         let allowed = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"secretsmanager:GetSecretValue","Resource":"*"}}"#
         let (reader, stranger) = (try await service.makeUser("reader", policy: allowed), try await service.makeUser("stranger"))
         let question = #"{"SecretId":"s"}"#
-        try await service.readUntilPlanned(question)
+        try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<3 {
             #expect(try await service.call("GetSecretValue", json: question, as: reader).string("SecretString") == "value")
             let refusal = try await service.call("GetSecretValue", json: question, as: stranger).refusal

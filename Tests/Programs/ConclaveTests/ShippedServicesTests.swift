@@ -11,13 +11,20 @@ struct ShippedServicesTests {
     }
 
     @Test func `only operations that hand out or end sessions, or that filter their answers, decide by themselves`() {
-        let deciding = operations { $0.decidesItself }
+        let deciding = operations { $0.decidesItself && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
                 "conclave:EndConsoleSession", "conclave:RenewConsoleSession", "conclave:SearchSecrets", "conclave:WatchSecrets", "sts:AssumeRole",
                 "sts:AssumeRoleWithWebIdentity", "sts:GetConsoleSession", "sts:GetFederationToken", "sts:GetSessionToken",
             ])
         #expect(operations { !$0.decidesItself }.contains("kms:Decrypt"))
+    }
+
+    @Test func `only these reads decide within their snapshot`() {
+        #expect(
+            operations { $0 is any ReadOperation.Type } == [
+                "secretsmanager:GetSecretValue", "ssm:GetParameter", "ssm:GetParameterHistory", "ssm:GetParametersByPath", "ssm:ListTagsForResource",
+            ])
     }
 
     @Test func `only these looks are reachable, and only two without a majority`() {

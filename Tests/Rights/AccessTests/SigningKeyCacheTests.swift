@@ -151,7 +151,7 @@ struct SigningKeyCacheTests {
         #expect(cache.statistics.signingKeys == 2)
     }
 
-    @Test func `the cache is bounded, and the keys that waited longest go`() {
+    @Test func `the cache is bounded`() {
         let cache = SigningKeyCache()
         func use(_ i: Int) {
             _ = cache.signingKey(of: Example.key(id: "K\(i)"), day: 1, forgetting: nil) { Self.anyKey(1) }
@@ -160,14 +160,9 @@ struct SigningKeyCacheTests {
         for i in 0..<limit { use(i) }
         #expect(cache.statistics.accessKeys == limit)
         use(0)
+        #expect(cache.statistics.derivations == limit)
         use(limit)
-        #expect(cache.statistics.accessKeys == limit / 2)
-        #expect(cache.holds("K0") && cache.holds("K\(limit)") && cache.holds("K\(limit - 1)"))
-        #expect(!cache.holds("K1") && !cache.holds("K\(limit / 4)"))
-        for i in limit..<10 * limit {
-            use(i)
-            if cache.statistics.accessKeys > limit { Issue.record("\(i)") }
-        }
+        #expect(cache.statistics.accessKeys == 1 && cache.holds("K\(limit)") && !cache.holds("K0"))
     }
 
     private static func anyKey(_ day: UInt64) -> HMACKey {

@@ -90,24 +90,29 @@ struct ValueTests {
         #expect(Padding.paddedCount(for: 1024) == 1028 && Padding.paddedCount(for: 1025) == 2052 && Padding.paddedCount(for: 2049) == 3076)
     }
 
-    @Test("an opener gives the value that decryption gives, for its version only")
-    func openers() throws {
+    @Test("a value is decrypted into lent memory, for its version only")
+    func decryptingInPlace() throws {
         let other = ValueContext(arn: context.arn, versionID: "other", kind: context.kind, createdAtMilliseconds: context.createdAtMilliseconds)
         for count in [0, 1, 28, 29, 1_020, 65_536] {
             let value = SecretBytes.random(count: count)
             let encrypted = keyring.encrypt(value, for: context)
-            let opener = try keyring.opener(wrappedDataKey: encrypted.wrappedDataKey.span.bytes, for: context)
-            #expect(throws: KeyringError.notAuthentic) { try keyring.opener(wrappedDataKey: encrypted.wrappedDataKey.span.bytes, for: other) }
-            var space = [UInt8](repeating: 0, count: ValueOpener.byteCountMax(of: encrypted.ciphertext.span.bytes))
+            let (ciphertext, dataKey) = (Array(encrypted.ciphertext), Array(encrypted.wrappedDataKey))
+            var space = [UInt8](repeating: 0, count: Keyring.plaintextByteCountMax(of: ciphertext.span.bytes))
+            func open(_ ciphertext: [UInt8], _ dataKey: [UInt8], _ context: ValueContext) throws -> Range<Int> {
+                try space.withUnsafeMutableBytes {
+                    try keyring.decrypt(ciphertext.span.bytes, wrappedDataKey: dataKey.span.bytes, for: context, into: $0)
+                }
+            }
             for _ in 0..<2 {
-                let range = try space.withUnsafeMutableBytes { try opener.open(encrypted.ciphertext.span.bytes, into: $0) }
+                let range = try open(ciphertext, dataKey, context)
                 #expect(value.withUnsafeBytes { $0.elementsEqual(space[range]) })
             }
-            let foreign = keyring.encrypt(value, for: context)
-            #expect(throws: KeyringError.notAuthentic) {
-                try space.withUnsafeMutableBytes { try opener.open(foreign.ciphertext.span.bytes, into: $0) }
-            }
-            #expect(throws: KeyringError.notAuthentic) { try space.withUnsafeMutableBytes { try opener.open([1, 2].span.bytes, into: $0) } }
+            let foreign = Array(keyring.encrypt(value, for: context).ciphertext)
+            #expect(throws: KeyringError.notAuthentic) { try open(foreign, dataKey, context) }
+            #expect(space.allSatisfy { $0 == 0 })
+            #expect(throws: KeyringError.notAuthentic) { try open(ciphertext, dataKey, other) }
+            #expect(throws: KeyringError.notAuthentic) { try open(ciphertext, dataKey + [0], context) }
+            #expect(throws: KeyringError.notAuthentic) { try open([1, 2], dataKey, context) }
         }
     }
 

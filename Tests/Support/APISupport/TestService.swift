@@ -88,7 +88,7 @@ final class TestService: Sendable {
             log: log, keyTerm: keyring.currentTerm, clock: { clock.now }, whenVisible: { applier.whenEverythingIsVisible($0) })
         // Capabilities make their components from a running node, and there is none here.
         var components: [any Component] = [
-            KeyDirectory(store: store, applier: applier), recorder, ReadPlans(), SecretPolicyPresence(store: store, applier: applier),
+            KeyDirectory(store: store, applier: applier), recorder, SecretPolicyPresence(store: store, applier: applier),
             FunctionSessions(), ClusterDescriber { throw NoCluster() }, Watchers(feed: store.changeFeed, log: log),
             IdentityProviders(handle: StateHandle(store: store, log: log, visibility: applier) { clock.now }, logger: quiet),
         ]
@@ -209,11 +209,9 @@ final class TestService: Sendable {
         let eventLoop = eventLoop
         return eventLoop.flatSubmit {
             withRequest(method: method, path: path, headers: headers, body: body, client: client) { request in
-                switch responder.respond(to: request, on: eventLoop) {
-                case .now(let response): eventLoop.makeSucceededFuture(response)
-                case .later(let future): future
-                case .after(let event, let make): event.map(make)
-                }
+                let promise = eventLoop.makePromise(of: HTTPResponse.self)
+                promise.succeed(with: responder.respond(to: request, on: eventLoop))
+                return promise.futureResult
             }
         }.map { response in
             TestAnswer(
@@ -232,22 +230,6 @@ final class TestService: Sendable {
     }
 
     // MARK: Shorthand
-
-    func plan(for body: String) -> ReadPlan? { services.readPlans.find(body.utf8.span.bytes, account: Self.account) as? ReadPlan }
-
-    /// Calls GetSecretValue until a plan gives the answer: the first read of a day leaves its day, which is stored a little later.
-    @discardableResult
-    func readUntilPlanned(_ body: String) async throws -> TestAnswer {
-        for _ in 0..<5 {
-            let answer = try await call("GetSecretValue", json: body)
-            guard answer.status == 200, plan(for: body)?.answer(at: now, services.state) == nil else { return answer }
-            try await storeAccessDays()
-            await withCheckedContinuation { continuation in log.applier.whenEverythingIsVisible { continuation.resume() } }
-        }
-        throw NeverPlanned(body: body)
-    }
-
-    struct NeverPlanned: Error { var body: String }
 
     /// Stores the days of the reads so far.
     func storeAccessDays() async throws {

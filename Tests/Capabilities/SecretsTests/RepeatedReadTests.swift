@@ -14,7 +14,7 @@ import Testing
 @testable import State
 
 @Suite("GetSecretValue, asked again", .timeLimit(.minutes(5)))
-struct ReadPlansTests {
+struct RepeatedReadTests {
     let service: TestService
     init() throws { service = try TestService() }
 
@@ -22,12 +22,9 @@ struct ReadPlansTests {
         "{" + members.sorted { $0.key < $1.key }.map { "\"\($0.key)\":\"\($0.value)\"" }.joined(separator: ",") + "}"
     }
 
-    private func isPlanned(_ body: String) -> Bool { service.plan(for: body) != nil }
-
-    /// Asks until the answer has a plan: the first read of a day leaves its day, which is stored a little later.
     @discardableResult
     private func ask(_ members: [String: String]) async throws -> TestAnswer {
-        try await service.readUntilPlanned(body(members))
+        try await service.call("GetSecretValue", json: body(members))
     }
 
     @Test(arguments: [
@@ -74,7 +71,7 @@ struct ReadPlansTests {
         #expect(try await service.call("GetSecretValue", json: question).string("SecretString") == "one")
     }
 
-    @Test func `a plan that is no good any more gives way to a new one`() async throws {
+    @Test func `a new version is read on the next day, too`() async throws {
         try await service.create("s", "one")
         try await ask(["SecretId": "s"])
         try await service.put("s", "two")
@@ -93,7 +90,7 @@ struct ReadPlansTests {
         #expect(try await service.call("GetSecretValue", json: question).string("SecretString") == "new")
     }
 
-    @Test func `versions and labels that were asked for have plans of their own`() async throws {
+    @Test func `each version and label gives its own value`() async throws {
         let one = try await service.create("s", "one")
         try await service.put("s", "two")
         for _ in 0..<2 {
@@ -103,17 +100,7 @@ struct ReadPlansTests {
         }
     }
 
-    @Test func `a plan is for one account and for one body`() async throws {
-        try await service.create("s")
-        try await ask(["SecretId": "s"])
-        let question = body(["SecretId": "s"])
-        #expect(isPlanned(question))
-        #expect(!isPlanned(question + " "))
-        let ofAnother = service.services.readPlans.find(question.utf8.span.bytes, account: "000000000000")
-        #expect(ofAnother == nil)
-    }
-
-    @Test func `a body without a valid signature is never recalled`() async throws {
+    @Test func `a body without a valid signature is not answered`() async throws {
         try await service.create("s", "value")
         try await ask(["SecretId": "s"])
         let answer = try await service.send(
@@ -122,37 +109,13 @@ struct ReadPlansTests {
         #expect(answer.refusal.type == "MissingAuthenticationTokenException")
     }
 
-    @Test func `the first read of another day goes the long way and leaves its day`() async throws {
+    @Test func `the first read of another day leaves its day`() async throws {
         try await service.create("s")
         try await ask(["SecretId": "s"])
         service.advance(days: 1)
-        let question = body(["SecretId": "s"])
-        let plan = service.plan(for: question)
-        #expect(plan != nil && plan?.answer(at: service.now, service.services.state) == nil)
         try await service.ok("GetSecretValue", ["SecretId": "s"])
         let day = try await service.ok("DescribeSecret", ["SecretId": "s"]).json["LastAccessedDate"] as? Double
         #expect(day.map { Int64($0 * 1000) } == service.now.day.start.millisecondsSince1970)
-    }
-
-    @Test func `what nobody uses for two ages is forgotten, what is used stays`() async throws {
-        try await service.create("used")
-        try await service.create("unused")
-        try await ask(["SecretId": "unused"])
-        try await ask(["SecretId": "used"])
-        for _ in 0..<2 {
-            for _ in 0..<ReadPlans.ticksPerAge { service.services.readPlans.everySecond() }
-            if isPlanned(body(["SecretId": "used"])) { continue }
-            Issue.record("a plan that was used in the last age is gone")
-        }
-        #expect(!isPlanned(body(["SecretId": "unused"])))
-    }
-
-    @Test func `a body that is too long is not remembered`() async throws {
-        try await service.create("s")
-        try await ask(["SecretId": "s"])
-        let long = body(["SecretId": "s"]).dropLast() + String(repeating: " ", count: Question.byteCountMax) + "}"
-        #expect(try await service.call("GetSecretValue", json: String(long)).status == 200)
-        #expect(!isPlanned(String(long)))
     }
 }
 

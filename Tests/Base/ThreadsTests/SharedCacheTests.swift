@@ -1,0 +1,51 @@
+import Testing
+
+@testable import Threads
+
+@Suite("What each thread has for itself", .timeLimit(.minutes(5)))
+struct SharedCacheTests {
+    private func onAnotherThread(_ body: @escaping @Sendable () -> Void) { WorkerThread("test", body).join() }
+
+    @Test func `no change is lost when there are more threads than values`() {
+        let counts = PerThread(0)
+        let threads = (0..<100).map { _ in WorkerThread("test") { for _ in 0..<100 { counts.withOwn { $0 += 1 } } } }
+        for thread in threads { thread.join() }
+        var total = 0
+        counts.forEach { total += $0 }
+        #expect(total == 10_000)
+    }
+
+    @Test func `a thread finds what another has put in place of a value that is no longer valid`() {
+        let cache = SharedCache<String, Int>(countMax: 8)
+        cache.insert(1, for: "a")
+        onAnotherThread { cache.insert(2, for: "a") }
+        #expect(cache.value(for: "a") { $0 >= 2 } == 2)
+        #expect(cache.value(for: "a") { $0 >= 3 } == nil)
+    }
+
+    @Test func `what one thread removes no thread keeps`() {
+        let cache = SharedCache<String, Int>(countMax: 3)
+        for (value, key) in ["a", "b", "c"].enumerated() { cache.insert(value, for: key) }
+        onAnotherThread {
+            cache.removeValue(for: "a")
+            cache.removeAll { $0 == 1 }
+        }
+        #expect(["a", "b", "c"].map { cache.value(for: $0) } == [nil, nil, 2])
+        onAnotherThread { for key in ["d", "e", "f"] { cache.insert(9, for: key) } }
+        #expect(cache.value(for: "c") == nil && cache.values == [9])
+    }
+
+    @Test func `a value is made once for all threads`() {
+        let (cache, made) = (SharedCache<String, Int>(countMax: 8), PerThread(0))
+        let threads = (1...8).map { number in
+            WorkerThread("test") {
+                let value = cache.value(for: "a", orMake: { number })
+                if value == number { made.withOwn { $0 += 1 } }
+            }
+        }
+        for thread in threads { thread.join() }
+        var count = 0
+        made.forEach { count += $0 }
+        #expect(count == 1)
+    }
+}
