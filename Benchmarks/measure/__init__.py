@@ -4,8 +4,10 @@
 | --- | --- |
 | `__main__` | the options, and which parts are run |
 | `load`, `table` | wrk with signed requests; what is printed |
+| `fleet`, `fleet_peers`, `fleet_turn`, `fleet_rows` | the main benchmark: a fleet's secrets in Conclave, Vault and etcd; one turn of load; the rows |
+| `sizing` | what a cluster needs for so many clients, calculated from those rows |
 | `single`, `peers`, `sizes` | one node, beside nginx and moto, and with more and more secrets |
 | `releases` | what a request costs, beside the release before this one |
 | `idle` | what a leader costs that nobody asks for anything |
-| `clusters`, `beside` | three nodes of ours and three of etcd; the same load on both, in turns |
+| `clusters` | three nodes of ours |
 """

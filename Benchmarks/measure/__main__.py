@@ -13,17 +13,26 @@ from typing import List, Tuple
 
 from support.node import REPOSITORY, executable
 
-from . import access, audit, beside, copies, failover, growth, idle, instructions, joining, kms, regions, rekeying, releases, single, sizes, versions
-from .clusters import Conclave, Etcd
+from . import (
+    access, audit, copies, failover, fleet_rows, growth, idle, instructions, joining, kms, parameters, regions, rekeying, releases, single, sizes,
+    versions,
+)
+from .clusters import Conclave
+from .fleet import SECRETS
 from .table import Table
 from .watch import WATCHERS, measure_watch
+
+# The rows that share one cluster without an audit trail.
+EVENTS = ("handover", "kill", "versions", "growth", "idle", "join")
 
 
 def arguments() -> argparse.Namespace:
     """`./Benchmarks/run --help` says what they mean."""
-    names = [*(row.name for row in beside.rows()), "handover", "kill", "versions", "growth", "idle", "join", "rekey", "access", "kms"]
+    names = [*(row.name for row in fleet_rows.ROWS), "million", *EVENTS, "rekey", *SINGLE_ROWS]
     parser = argparse.ArgumentParser(prog="./Benchmarks/run")
     parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--fleet", action="store_true")
+    parser.add_argument("--beside", metavar="EXECUTABLE")
     parser.add_argument("--single", action="store_true")
     parser.add_argument("--cluster", action="store_true")
     parser.add_argument("--previous", action="store_true")
@@ -39,8 +48,11 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--sizes", metavar="N,N", type=lambda text: [int(size) for size in text.split(",")])
     parser.add_argument("--event-loops", type=int, default=max(1, (os.cpu_count() or 2) // 2))
     options = parser.parse_args()
-    if options.instructions is not None and not (os.path.isfile(options.instructions) and os.access(options.instructions, os.X_OK)):
-        parser.error(f"'{options.instructions}' is no executable")
+    for other in (options.instructions, options.beside):
+        if other is not None and not (os.path.isfile(other) and os.access(other, os.X_OK)):
+            parser.error(f"'{other}' is no executable")
+    if (options.fleet or options.beside) and not options.only:
+        options.only = [row.name for row in fleet_rows.ROWS]
     for name in options.only or []:
         if name not in names:
             parser.error(f"there is no row '{name}': choose from {', '.join(names)}")
@@ -65,8 +77,8 @@ def measure_single(table: Table, place: Path, options: argparse.Namespace) -> No
     sizes.measure_sizes(table, place, loops, sizes_of(options))
     if not options.quick:
         single.measure_refusals(table, place, loops)
-        measure_access(table, place, options)
-        measure_keys(table, place, options)
+        for measure in SINGLE_ROWS.values():
+            measure(table, place, options)
 
 
 def measure_access(table: Table, place: Path, options: argparse.Namespace) -> None:
@@ -77,25 +89,33 @@ def measure_keys(table: Table, place: Path, options: argparse.Namespace) -> None
     kms.measure_keys(table, place, options.event_loops, options.rounds or 10, options.seconds or 2)
 
 
+def measure_parameters(table: Table, place: Path, options: argparse.Namespace) -> None:
+    parameters.measure_parameters(table, place, options.event_loops, options.rounds or 6, options.seconds or 1)
+
+
+SINGLE_ROWS = {"access": measure_access, "kms": measure_keys, "parameters": measure_parameters}
+
+
 def measure_cluster(table: Table, place: Path, options: argparse.Namespace) -> None:
     """With `--only`, no other process than the row needs."""
     def wanted(name: str) -> bool:
         return not options.only or name in options.only
 
+    secrets, rounds, seconds = (2_000, 1, 1) if options.quick else (SECRETS, 5, 2)
+    rounds, seconds = options.rounds or rounds, options.seconds or seconds
+    if rows := [row for row in fleet_rows.ROWS if wanted(row.name)]:
+        other = Path(options.beside).resolve() if options.beside else None
+        fleet_rows.measure_fleet(table, place / "fleet", rows, other, secrets=secrets, rounds=rounds, seconds=seconds)
+    if "million" in (options.only or []):
+        counts = options.sizes or [1_000, 1_000_000]
+        fleet_rows.measure_many(table, place / "many", counts[0], counts[-1], rounds=rounds, seconds=seconds)
     if wanted("rekey") and not options.quick:
         rekeying.measure_rekeying(table, place, sizes_of(options)[-1], options.event_loops)
-    rows = [row for row in beside.rows() if wanted(row.name)]
-    # Many short rounds: what a busy host takes away from one side, it soon takes from the other.
-    rounds, seconds, alone_seconds = (1, 2, 2) if options.quick else (8, 3, 8)
-    kills, handovers = (3, 3) if options.quick else (20, 20)
+    if not any(map(wanted, EVENTS)):
+        return
+    kills, handovers, alone_seconds = (3, 3, 2) if options.quick else (20, 20, 8)
     with ExitStack() as stack:
         conclave = Conclave(place / "conclave", stack)
-        rows = [row for row in rows if row.name != beside.STALE or conclave.reads_stale]
-        if rows:
-            with ExitStack() as peer:
-                beside.measure_beside(
-                    table, [conclave, Etcd(place / "etcd", peer)], place, rows,
-                    rounds=options.rounds or rounds, seconds=options.seconds or seconds, threads=options.event_loops)
         if wanted("handover"):
             failover.measure_handovers(table, conclave, options.rounds or handovers)
         if wanted("kill"):
@@ -156,22 +176,21 @@ def main() -> None:
         elif options.regions:
             changes = 1_000 if options.quick else 10_000
             regions.measure_regions(table, place, rounds=options.rounds or 10, seconds=options.seconds or 15, changes=changes)
-        elif options.only == ["kms"]:
-            measure_keys(table, place, options)
-        elif options.only == ["access"]:
-            measure_access(table, place, options)
-        elif not options.cluster and not options.only:
+        elif options.only:
+            for name in SINGLE_ROWS.keys() & options.only:
+                SINGLE_ROWS[name](table, place, options)
+        elif not options.cluster:
             measure_single(table, place, options)
             notes.append(f"one node: {options.event_loops} event loop(s), as many nginx workers")
-        if not (options.single or options.previous or options.regions or options.audit or options.console) and options.only not in (["access"], ["kms"]):
+        if not (options.single or options.previous or options.regions or options.audit or options.console):
             measure_cluster(table, place, options)
-            notes.append("three nodes: default settings; etcd is asked over plain HTTP")
+            notes.append("the audit trail is on for the fleet, and off for the other rows")
     stolen, ticks = (after - before for after, before in zip(processor_ticks(), ticks_before))
     if stolen * 100 > ticks:
         notes.append(f"the host took away {100 * stolen / ticks:.0f} % of the processors' time meanwhile")
     print(
-        f"\n{'; '.join(notes)}; {options.event_loops} wrk thread(s); Conclave over TLS 1.3 keep-alive, every request's signature verified in full; "
-        f"reads replay one signed request; rounds interleaved, medians; {time.monotonic() - began:.0f} s in all.\n"
+        f"\n{'; '.join(notes)}; TLS 1.3, every request's signature verified in full; "
+        f"reads replay signed requests; rounds interleaved, medians; {time.monotonic() - began:.0f} s in all.\n"
     )
     print(table.markdown())
 

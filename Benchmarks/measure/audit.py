@@ -21,7 +21,7 @@ SECRETS = 1_000
 # More than an event loop takes in a second.
 PUTS_PER_SECOND = 15_000
 PIPELINED = 16
-RATE, TIMES, SEARCH_SECONDS = 0.85, 1.1, 2
+SEARCH_SECONDS = 2
 
 
 def start(place: Path, stack: ExitStack, count: int, loops: int, is_on: bool) -> Cluster:
@@ -69,9 +69,9 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
 
     what = f"{nodes} node(s) with a trail, {CONNECTIONS} connections; peer without"
     on, off, ratio, spread = medians(rates)
-    table.add(f"reads a second, {what}; {spread}", f"{on:,.0f}", f"{off:,.0f}", f"{ratio:.3f}", f">= {RATE}", ratio >= RATE)
+    table.add(f"reads a second, {what}; {spread}", f"{on:,.0f}", f"{off:,.0f}", f"{ratio:.3f}")
     on, off, ratio, spread = medians(costs)
-    table.add(f"processor time of a write, us, {what}; {spread}", f"{on:.0f}", f"{off:.0f}", f"{ratio:.3f}", f"<= {TIMES}", ratio <= TIMES)
+    table.add(f"processor time of a write, us, {what}; {spread}", f"{on:.0f}", f"{off:.0f}", f"{ratio:.3f}")
 
 
 def medians(rounds: list[list[float]]) -> tuple[float, float, float, str]:

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import json
-import random
+import urllib.request
 import uuid
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -12,12 +12,15 @@ from typing import Any, Protocol
 
 import boto3
 from botocore.config import Config
+
 from support.signing import Signer
 
 from .clusters import LEADER, Conclave
-from .load import load_all, token, value
+from .load import load_all, token, value, wait_until_quiet
 
 SECRETS, TEAMS = 20_000, 200
+# A node notes the first reads of a day for so many secrets at a time.
+FIRST_READS_MAX = 10_000
 # So many requests are prepared at a time while a cluster is filled.
 BATCH = 20_000
 
@@ -32,35 +35,37 @@ def path(secret: int) -> str:
 
 
 class Store(Protocol):
-    """Three nodes of Conclave or of a peer that hold the fleet's secrets. `host` is one of `hosts`."""
+    """Conclave or a peer, with the fleet's secrets. As behind a load balancer, any of its `hosts` takes any request."""
 
     name: str
     hosts: list[str]
+    pids: list[int]
 
-    @property
-    def pids(self) -> list[int]: ...
-    def hot_read(self, host: str) -> bytes:
-        """The administrator reads the first secret."""
-    def read(self, host: str, secret: int) -> bytes:
-        """The secret's team reads it, up to date."""
-    def write(self, host: str, secret: int) -> bytes:
-        """The secret's team gives it a new value."""
+    def request(self, kind: str, secret: int) -> bytes:
+        """`kind` is "read", "stale read" or "write" by the secret's team, or "root read". A store need only know the kinds of its rows."""
 
 
 class Fleet:
     """Conclave as a `Store`."""
 
-    def __init__(self, name: str, place: Path, stack: ExitStack, program: Path | None = None, secrets: int = SECRETS) -> None:
+    def __init__(self, name: str, place: Path, stack: ExitStack, program: Path | None, secrets: int) -> None:
         self.name = name
-        self.conclave = Conclave(place, stack, program, has_trail=True)
-        self.hosts = [node.addresses.api for node in self.conclave.cluster.nodes.values()]
-        self._root = self.conclave.door(LEADER)
+        conclave = Conclave(place, stack, program, has_trail=True)
+        self._nodes = list(conclave.cluster.nodes.values())
+        self.hosts = [node.addresses.api for node in self._nodes]
+        self.pids = conclave.pids
+        self.doors = [conclave.door_of(node) for node in self._nodes]
+        self._root = conclave.door(LEADER)
         self._value = value()
         self._iam = self._client("iam", self._root.signer)
+        self._secrets = self._client("secretsmanager", self._root.signer)
         self._sessions = self._make_sessions()
         for first in range(0, secrets, BATCH):
             numbers = range(first, min(first + BATCH, secrets))
-            load_all(self._root, "CreateSecret", [{"Name": path(it), "ClientRequestToken": token(it), "SecretString": self._value} for it in numbers])
+            members = [{"Name": path(it), "ClientRequestToken": token(it), "SecretString": self._value} for it in numbers]
+            load_all(self._root, "CreateSecret", members)
+        wait_until_quiet(self.pids)
+        self.bytes_per_secret = next(self._nodes[0].data.rglob("data.mdb")).stat().st_blocks * 512 / secrets
 
     def _client(self, service: str, signer: Signer) -> Any:
         return boto3.client(
@@ -70,13 +75,12 @@ class Fleet:
     def _make_sessions(self) -> list[tuple[Signer, str]]:
         """For each team, its key and its session token."""
         user = self._iam.create_user(UserName="launcher")["User"]["Arn"]
-        key = self._iam.create_access_key(UserName="launcher")["AccessKey"]
-        sts = self._client("sts", self._signer(key))
+        sts = self._client("sts", self._signer(self._iam.create_access_key(UserName="launcher")["AccessKey"]))
         trust = policy({"Principal": {"AWS": user}, "Action": "sts:AssumeRole"})
         sessions = []
         for team in range(TEAMS):
             role = self._iam.create_role(RoleName=folder(team), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-            self.change_policy(team)
+            self._put_policy(team)
             session = sts.assume_role(RoleArn=role, RoleSessionName="application")["Credentials"]
             sessions.append((self._signer(session), session["SessionToken"]))
         return sessions
@@ -84,38 +88,44 @@ class Fleet:
     def _signer(self, key: dict[str, str]) -> Signer:
         return replace(self._root.signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
 
-    @property
-    def pids(self) -> list[int]:
-        return self.conclave.pids
-
-    def hot_read(self, host: str) -> bytes:
-        return replace(self._root, host=host).sign("GetSecretValue", {"SecretId": path(0)}).render()
-
-    def read(self, host: str, secret: int) -> bytes:
-        return self._by_team(host, secret, "GetSecretValue", {})
-
-    def write(self, host: str, secret: int) -> bytes:
-        return self._by_team(host, secret, "PutSecretValue", {"ClientRequestToken": str(uuid.uuid4()), "SecretString": self._value})
-
-    def _by_team(self, host: str, secret: int, operation: str, members: dict[str, str]) -> bytes:
-        signer, session_token = self._sessions[secret % TEAMS]
-        body = json.dumps({"SecretId": path(secret), **members}).encode()
-        return signer.sign(operation, body, host=host, signed=[("X-Amz-Security-Token", session_token)]).render()
-
-    def read_all(self, secrets: Sequence[int]) -> None:
-        """After this, no read of them is the day's first."""
-        load_all(self._root, "GetSecretValue", [{"SecretId": path(secret)} for secret in secrets])
-
-    def change_policy(self, team: int) -> None:
-        """A new document that lets the team read and write its folder."""
+    def _put_policy(self, team: int) -> None:
         document = policy({
             "Sid": uuid.uuid4().hex, "Action": ["secretsmanager:GetSecretValue", "secretsmanager:PutSecretValue"],
             "Resource": f"arn:aws:secretsmanager:*:*:secret:{folder(team)}/*"})
         self._iam.put_role_policy(RoleName=folder(team), PolicyName="own-folder", PolicyDocument=document)
 
-    def change_tag(self, host: str, secret: int) -> bytes:
-        tags = [{"Key": "reviewed", "Value": str(random.getrandbits(32))}]
-        return replace(self._root, host=host).sign("TagResource", {"SecretId": path(secret), "Tags": tags}).render()
+    def request(self, kind: str, secret: int) -> bytes:
+        operation, members = "GetSecretValue", {"SecretId": path(secret)}
+        if kind == "root read":
+            return bytes(self._root.sign(operation, members).render())
+        signer, session_token = self._sessions[secret % TEAMS]
+        headers = [("X-Amz-Security-Token", session_token)]
+        if kind == "stale read":
+            headers.append(("X-Conclave-Consistency", "stale"))
+        if kind == "write":
+            operation, members = "PutSecretValue", {**members, "ClientRequestToken": str(uuid.uuid4()), "SecretString": self._value}
+        return bytes(replace(self._root, signer=signer).sign(operation, members, signed=headers).render())
+
+    def change(self, secret: int) -> None:
+        """A tag of the secret, and the policy of its team."""
+        self._secrets.tag_resource(SecretId=path(secret), Tags=[{"Key": "review", "Value": uuid.uuid4().hex}])
+        self._put_policy(secret % TEAMS)
+
+    def read_all(self, secrets: Sequence[int]) -> None:
+        """After this, no read of them is the day's first."""
+        for first in range(0, len(secrets), FIRST_READS_MAX):
+            load_all(self._root, "GetSecretValue", [{"SecretId": path(secret)} for secret in secrets[first:first + FIRST_READS_MAX]])
+            # A query waits until the dates are stored.
+            self._secrets.describe_secret(SecretId=path(secrets[first]))
+            wait_until_quiet(self.pids)
+
+    def metric(self, name: str) -> float:
+        """The sum over all nodes."""
+        total = 0.0
+        for node in self._nodes:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{node.addresses.ops}/metrics", timeout=30) as page:
+                total += next(float(line.split()[1]) for line in page.read().decode().splitlines() if line.startswith(f"{name} "))
+        return total
 
 
 def policy(statement: dict[str, Any]) -> str:

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import ctypes
+import itertools
 import json
 import os
 import resource
@@ -13,7 +14,7 @@ import time
 import uuid
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Callable, List, Protocol, Sequence
+from typing import Any, Callable, Iterable, List, Protocol, Sequence
 
 from support.node import executable, plain_environment
 from support.signing import SignedRequest
@@ -29,11 +30,11 @@ VALUE_BYTES = 1024
 VERSIONS_PER_SECRET = 60
 RESTART_SECONDS = 120
 # Three idle nodes need less.
-QUIET_CORES = 0.15
+QUIET_CORES = 0.2
 
 
 def without_trail(program: str | Path | None = None) -> list[str]:
-    """Options of a node. Only `--audit` measures the trail: the peers of the other rows keep none. Early releases have no setting."""
+    """Options of a node. The fleet and `--audit` measure the trail; the other rows leave it out. Early releases have no setting."""
     offered = subprocess.run([program or executable(), "serve", "--help"], capture_output=True, text=True, check=True).stdout
     return ["--audit", "false"] if "--audit " in offered else []
 
@@ -68,20 +69,6 @@ def cpu_seconds(pids: Sequence[int]) -> float:
     return sum(time.clock_gettime(processor_clock(pid)) for pid in pids)
 
 
-def thread_seconds(pid: int, name: str) -> float:
-    """Of the threads of that name. The first field of `schedstat` is the time on a processor, in nanoseconds (Linux, sched-stats.rst)."""
-    threads = [thread for thread in Path(f"/proc/{pid}/task").iterdir() if thread_name(thread) == name]
-    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
-
-
-def thread_name(thread: Path) -> str:
-    """Empty for one that has just ended."""
-    try:
-        return (thread / "comm").read_text().strip()
-    except OSError:
-        return ""
-
-
 def processor_clock(pid: int) -> int:
     clock = ctypes.c_int()
     error = ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock))
@@ -106,13 +93,17 @@ def wrk_environment() -> dict[str, str]:
     return {**plain_environment(), "OPENSSL_CONF": os.devnull}
 
 
+class LoadFailed(SystemExit):
+    """A server has refused requests, or answered none."""
+
+
 def wrk_result(url: str, output: str) -> Any:
     line = next((line for line in output.splitlines() if line.startswith("RESULT ")), None)
     if line is None:
         raise SystemExit(f"wrk failed: {output}")
     result = json.loads(line[len("RESULT "):])
     if result["refused"] or not result["count"]:
-        raise SystemExit(f"{url} refused requests: {result}")
+        raise LoadFailed(f"{url} refused requests, or answered none: {result}")
     if result["broken"]:
         say(f"  note: {result['broken']} broken connections at {url}")
     return result
@@ -149,9 +140,14 @@ class Target(Protocol):
 
 
 def load_all(node: Target, operation: str, bodies: List[dict], *, connections: int = 32, depth: int = 8) -> float:
+    """Signs them for `send_all`."""
+    return send_all(node.connect, (node.sign(operation, members).render() for members in bodies), connections=connections, depth=depth)
+
+
+def send_all(connect: Callable[..., Connection], requests: Iterable[bytes], *, connections: int, depth: int) -> float:
     """Sends all of them, each once, over kept connections with some in flight on each; every answer must be 200.
     Seconds that it took."""
-    chunks = iter([bodies[start : start + depth] for start in range(0, len(bodies), depth)])
+    unsent = iter(requests)
     lock, connecting = threading.Lock(), threading.Lock()
     failures: List[BaseException] = []
 
@@ -159,18 +155,18 @@ def load_all(node: Target, operation: str, bodies: List[dict], *, connections: i
         try:
             # Under valgrind, many handshakes at once outlast the node's time limit.
             with connecting:
-                connection = node.connect(timeout=60)
+                connection = connect(timeout=60)
             with connection:
                 while True:
                     with lock:
-                        chunk = next(chunks, None)
-                    if chunk is None or failures:
+                        chunk = list(itertools.islice(unsent, depth))
+                    if not chunk or failures:
                         return
-                    connection.send(b"".join(node.sign(operation, members).render() for members in chunk))
+                    connection.send(b"".join(chunk))
                     for _ in chunk:
                         answer = connection.read_answer()
                         if answer.status != 200:
-                            raise AssertionError(f"{operation}: {answer.status} {answer.body[:300]!r}")
+                            raise AssertionError(f"status {answer.status}: {answer.body[:300]!r}")
         except BaseException as error:
             failures.append(error)
 

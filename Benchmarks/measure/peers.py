@@ -13,15 +13,21 @@ from harness.network import free_ports
 from support.node import plain_environment
 from support.waiting import wait_for
 
+
 @contextmanager
-def process(command: List[str], log: Path) -> Iterator[subprocess.Popen]:
+def process(command: List[str], log: Path, **environment: str) -> Iterator[subprocess.Popen]:
     with open(log, "wb") as output:
-        running = subprocess.Popen(command, stdout=output, stderr=output, stdin=subprocess.DEVNULL, env=plain_environment())
+        running = subprocess.Popen(command, stdout=output, stderr=output, stdin=subprocess.DEVNULL, env=plain_environment(**environment))
     try:
         yield running
     finally:
         running.terminate()
-        running.wait(30)
+        try:
+            running.wait(5)
+        except subprocess.TimeoutExpired:
+            # The last node of a cluster may wait for the others.
+            running.kill()
+            running.wait()
 
 
 def children_of(pid: int) -> List[int]:

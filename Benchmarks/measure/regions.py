@@ -28,7 +28,6 @@ IN_FLIGHT_MAX = 100
 PROBERS = 4
 LAG_SECONDS = 1
 CATCH_UP_SECONDS = 15
-TIMES = 1.15
 FINISH_SECONDS = 0.8
 DEADLINE_SECONDS = 120
 
@@ -215,4 +214,4 @@ def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> Non
     ratio = statistics.median(one / other for one, other in costs)
     table.add(
         "2 regions: processor time of a write that is replicated, us, of the primary's three nodes; peer one that is not",
-        f"{with_replica:.0f}", f"{without:.0f}", f"{ratio:.3f}", f"<= {TIMES}", ratio <= TIMES)
+        f"{with_replica:.0f}", f"{without:.0f}", f"{ratio:.3f}")

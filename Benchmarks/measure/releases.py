@@ -52,7 +52,7 @@ def measure_releases(table: Table, place: Path, loops: int, rounds: int, seconds
 
 def measure_cluster_reads(table: Table, place: Path, old: Path, threads: int, rounds: int, seconds: int) -> None:
     def rate(side: Conclave, role: str) -> float:
-        request = side.read(role, is_stale=False)
+        request = side.read(role)
         return wrk(side.url(role), [request], place, again=True, seconds=seconds, threads=threads, pids=side.pids).requests_per_second
 
     rates: dict[str, list[tuple[float, float]]] = {LEADER: [], FOLLOWER: []}

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import sys
 from dataclasses import dataclass, field
-from typing import List, Optional
+from typing import List, Optional, Sequence
 
 
 def say(text: str) -> None:
@@ -13,12 +13,16 @@ def say(text: str) -> None:
 @dataclass
 class Table:
     rows: List[list] = field(default_factory=list)
+    # Tables with other columns, which are printed first.
+    sections: List[str] = field(default_factory=list)
 
     def add(self, what: str, ours: str, peer: str = "", ratio: str = "", goal: str = "", met: Optional[bool] = None) -> None:
         self.rows.append([what, ours, peer, ratio, goal, "" if met is None else "met" if met else "**missed**"])
         say(f"  {what}: {ours} {peer} {ratio}")
 
     def markdown(self) -> str:
-        head = ["measurement", "Conclave", "peer", "ratio", "goal", ""]
-        lines = [head, ["---", "---:", "---:", "---:", "---:", "---"], *self.rows]
-        return "\n".join("| " + " | ".join(line) + " |" for line in lines)
+        return "\n\n".join([*self.sections, markdown(["measurement", "Conclave", "peer", "ratio", "goal", ""], self.rows)])
+
+
+def markdown(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    return "\n".join("| " + " | ".join(line) + " |" for line in [head, ["---", *["---:"] * (len(head) - 1)], *rows])

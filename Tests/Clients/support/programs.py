@@ -1,4 +1,4 @@
-"""Programs of others that come from conda-forge, for the tests that are marked `real`."""
+"""Programs of others that come from conda-forge, for the benchmarks and the tests that are marked `real`."""
 from __future__ import annotations
 
 import fcntl
@@ -6,8 +6,6 @@ import os
 import shutil
 import subprocess
 from pathlib import Path
-
-import pytest
 
 
 def programs_folder() -> Path:
@@ -21,13 +19,21 @@ def programs_folder() -> Path:
 
 def conda(*packages: str) -> Path:
     """The prefix that has these packages, like conda("vault=2.0"). The first call installs them; without micromamba it skips."""
+    # The benchmarks use this module without pytest.
+    import pytest
+
+    return installed(*packages) or pytest.skip(f"no micromamba here, which would install {', '.join(packages)} from conda-forge")
+
+
+def installed(*packages: str) -> Path | None:
+    """The same, but None without micromamba."""
     prefix = programs_folder() / "+".join(packages).replace("=", "-")
     # Several processes share the tests.
     with open(f"{prefix}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (prefix / ".installed").exists():
             if not shutil.which("micromamba"):
-                pytest.skip(f"no micromamba here, which would install {', '.join(packages)} from conda-forge")
+                return None
             shutil.rmtree(prefix, ignore_errors=True)
             command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix), "--override-channels", "--channel", "conda-forge"]
             subprocess.run([*command, *packages], stdout=subprocess.DEVNULL, check=True)

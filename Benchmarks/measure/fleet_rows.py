@@ -1,0 +1,271 @@
+"""The main benchmark: the loads of a fleet on Conclave and on its peers, in turns."""
+from __future__ import annotations
+
+import random
+import resource
+import statistics
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from support.node import resident_bytes
+from support.programs import installed
+from support.wire import Connection, tls_context
+
+from .clusters import NODES
+from .fleet import TEAMS, Fleet, Store
+from .fleet_peers import Etcd, Nginx, Vault
+from .fleet_turn import Loader, Turn, typical
+from .load import LoadFailed, cpu_seconds
+from .sizing import Footprint, sizing
+from .table import Table, markdown, say
+
+OURS, OTHER = "Conclave", "the other executable"
+CLIENTS = 63
+IDLE_CONNECTIONS = 3_000
+CHANGES_PER_SECOND = 5
+MEMORY_MIB = 200
+# Requests that are sent only once are prepared for so many a second at first, and then for `SPARE` times the rate of the turn before.
+RATE_AT_FIRST, SPARE = 6_000, 1.6
+# So many of a million secrets are read: far more than the processor's caches hold.
+SAMPLE = 60_000
+MANY_TIMES = 1.2
+
+
+@dataclass(frozen=True)
+class Row:
+    name: str
+    what: str
+    peers: tuple[str, ...] = ("Vault", "etcd")
+    kind: str = "read"
+    write_share: float = 0
+    clients: int = CLIENTS
+    # Floor and goal for the processor time, beside the other executable. Rows without them take half as many turns.
+    limits: tuple[float, float] | None = None
+    # Goals for the rate, beside peers.
+    times: dict[str, float] = field(default_factory=dict)
+
+
+# In this order: no secret has been read before the first, and nodes keep the memory of the last.
+ROWS = [
+    Row("first-reads", "the day's first read of each secret", peers=()),
+    Row("hot", "the root reads one secret", kind="root read", limits=(1.3, 0.9)),
+    Row("reads", "the fleet reads", limits=(0.7, 0.4), times={"Vault": 10, "etcd": 3}),
+    Row("stale", "the fleet reads, and accepts stale values", peers=("etcd",), kind="stale read"),
+    Row("connections", "a new connection for each read", peers=("Vault", "etcd", "nginx"), limits=(1.1, 0.65), times={"Vault": 1, "etcd": 1}),
+    Row("changes", f"reads while {CHANGES_PER_SECOND} tags and {CHANGES_PER_SECOND} policies change each second", peers=("Vault",)),
+    Row("mixed", "2 % writes among the reads", write_share=0.02),
+    Row("writes", "the fleet writes", write_share=1, limits=(1.0, 0.55), times={"Vault": 10, "etcd": 1.3}),
+    Row("few-reads", "one client on each node reads", peers=(), clients=NODES),
+    Row("few-writes", "one client on each node writes", peers=("etcd",), write_share=1, clients=NODES),
+    Row("crowd", f"a new connection for each read, beside {IDLE_CONNECTIONS:,} idle ones", peers=()),
+]
+
+
+class Contest:
+    """One row: each store's turns."""
+
+    def __init__(self, row: Row, stores: Sequence[Store], secrets: dict[str, Sequence[int]], loader: Loader, rounds: int) -> None:
+        """`secrets`: those that are used, by the name of the store."""
+        self.row, self._secrets, self._loader, self._rounds = row, secrets, loader, rounds
+        self.turns: dict[str, list[Turn]] = {store.name: [] for store in stores}
+        say(row.what)
+        reads = {store.name: self._reads(store) for store in stores}
+        for number in range(rounds):
+            for store in stores[::-1] if number % 2 else stores:
+                with ExitStack() as stack:
+                    if row.name == "changes" and isinstance(store, (Fleet, Vault)):
+                        stack.enter_context(changing(store.change, secrets[store.name], loader.seconds))
+                    turn = self._take_good_turn(store, reads[store.name], number)
+                self.turns[store.name].append(turn)
+                say(f"  {store.name}: {turn.rate:,.0f} a second, {turn.microseconds:,.0f} us each")
+
+    def _reads(self, store: Store) -> list[bytes]:
+        """Signed once for all turns, which end before a signature expires."""
+        if self.row.write_share == 1:
+            return []
+        reads = prepared(store, self.row.kind, [0] if self.row.name == "hot" else self._secrets[store.name])
+        if self.row.name in ("connections", "crowd"):
+            return [read.replace(b"\r\n", b"\r\nConnection: close\r\n", 1) for read in reads]
+        return reads
+
+    def _take_good_turn(self, store: Store, reads: list[bytes], number: int) -> Turn:
+        """A peer that stalls gets two more attempts. Conclave gets none."""
+        for _ in range(0 if store.name == OURS else 2):
+            try:
+                return self._take_turn(store, reads, number)
+            except LoadFailed as failure:
+                say(f"  once more: {failure}")
+        return self._take_turn(store, reads, number)
+
+    def _take_turn(self, store: Store, reads: list[bytes], number: int) -> Turn:
+        row, so_far = self.row, self.turns[store.name]
+        if row.name == "first-reads":
+            requests = reads[number::self._rounds]
+        elif row.write_share:
+            count = int(self._loader.seconds * (SPARE * so_far[-1].rate if so_far else RATE_AT_FIRST * (1 if row.write_share == 1 else 8)))
+            writes = prepared(store, "write", random.choices(self._secrets[store.name], k=int(count * row.write_share)))
+            requests = writes + random.choices(reads, k=count - len(writes))
+            random.shuffle(requests)
+        else:
+            return self._loader.turn(store, [random.sample(reads, len(reads)) for _ in store.hosts], again=True, clients=row.clients)
+        return self._loader.turn(store, [requests[node::NODES] for node in range(NODES)], again=False, clients=row.clients)
+
+    def typical(self, name: str = OURS) -> Turn:
+        return typical(self.turns[name])
+
+    def ratio(self, peer: str, of: Callable[[Turn], float], name: str = OURS) -> float:
+        """The median over the rounds: turns that follow each other had a similar machine."""
+        return statistics.median(of(ours) / of(theirs) for ours, theirs in zip(self.turns[name], self.turns[peer]))
+
+
+def prepared(store: Store, kind: str, secrets: Sequence[int]) -> list[bytes]:
+    """In random order. They are made team by team, so that each signing key is derived once."""
+    requests = [store.request(kind, secret) for secret in sorted(secrets, key=lambda secret: secret % TEAMS)]
+    random.shuffle(requests)
+    return requests
+
+
+@contextmanager
+def changing(change: Callable[[int], None], secrets: Sequence[int], seconds: int) -> Iterator[None]:
+    is_over = threading.Event()
+
+    def work() -> None:
+        began = time.monotonic()
+        for number in range(seconds * CHANGES_PER_SECOND):
+            if not is_over.wait(began + (number + 0.5) / CHANGES_PER_SECOND - time.monotonic()):
+                change(random.choice(secrets))
+
+    with ThreadPoolExecutor(1) as pool:
+        done = pool.submit(work)
+        try:
+            yield
+        finally:
+            is_over.set()
+        done.result()
+
+
+def open_idle_connections(fleet: Fleet, stack: ExitStack) -> float:
+    """Each reads once, and is then silent. Returns the bytes of memory that one takes on its node."""
+    context, read = tls_context(fleet.doors[0].ca_file), fleet.request("read", 0)
+
+    def connect(number: int) -> None:
+        address, _, port = fleet.hosts[number % NODES].partition(":")
+        assert stack.enter_context(Connection((address, int(port)), context)).exchange(read).status == 200
+
+    # A machine's own openssl.cnf may ask for slow elliptic curves.
+    context.set_ecdh_curve("X25519")
+    before = sum(map(resident_bytes, fleet.pids))
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(connect, range(IDLE_CONNECTIONS)))
+    return float(sum(map(resident_bytes, fleet.pids)) - before) / IDLE_CONNECTIONS
+
+
+def start_peers(names: set[str], place: Path, stack: ExitStack, secrets: int) -> list[Store]:
+    peers: list[Store] = []
+    if "Vault" in names:
+        if prefix := installed("vault=2"):
+            say("Vault is filled")
+            peers.append(Vault(place / "vault", stack, prefix / "bin" / "vault", secrets))
+        else:
+            say("Vault is left out: there is no micromamba here, which would install it from conda-forge.")
+    if "etcd" in names:
+        say("etcd is filled")
+        peers.append(Etcd(place / "etcd", stack, secrets))
+    if "nginx" in names:
+        peers.append(Nginx(place / "nginx", stack))
+    return peers
+
+
+def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | None, *, secrets: int, rounds: int, seconds: int) -> None:
+    """`other`: another executable of Conclave."""
+    place.mkdir()
+    # For the idle connections.
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    loader, contests, bytes_per_connection = Loader(place, seconds), [], 0.0
+    with ExitStack() as stack:
+        say(f"three nodes get {TEAMS} roles and {secrets:,} secrets")
+        fleets = [Fleet(OURS, place / "ours", stack, None, secrets), *([Fleet(OTHER, place / "other", stack, other, secrets)] if other else [])]
+        used = cpu_seconds(fleets[0].pids)
+        time.sleep(seconds)
+        idle_cores = (cpu_seconds(fleets[0].pids) - used) / seconds
+        peers = start_peers({name for row in rows for name in row.peers}, place, stack, secrets)
+        are_all_read = False
+        for row in rows:
+            if row.name != "first-reads" and not are_all_read:
+                for fleet in fleets:
+                    fleet.read_all(range(secrets))
+                are_all_read = True
+            if row.name == "crowd":
+                bytes_per_connection, *_ = [open_idle_connections(fleet, stack) for fleet in fleets]
+            stores = [*fleets, *(peer for peer in peers if peer.name in row.peers)]
+            turns = rounds if row.limits else (rounds + 1) // 2
+            contests.append(Contest(row, stores, {store.name: range(secrets) for store in stores}, loader, turns))
+        bytes_per_record = fleets[0].metric("conclave_audit_compressed_bytes") / fleets[0].metric("conclave_audit_records_total")
+    table.sections += [rates(contests), costs(contests)]
+    memory = add_goals(table, contests)
+    if len(rows) == len(ROWS):
+        footprint = Footprint(idle_cores, memory, bytes_per_connection, fleets[0].bytes_per_secret, bytes_per_record)
+        table.sections.append(sizing({contest.row.name: contest.typical() for contest in contests}, footprint))
+
+
+def rates(contests: Sequence[Contest]) -> str:
+    def beside(contest: Contest, peer: str) -> str:
+        return f"{contest.ratio(peer, lambda turn: turn.rate):.1f} times {contest.typical(peer).rate:,.0f}" if peer in contest.turns else ""
+
+    lines = [
+        [it.row.what, f"{(turn := it.typical()).rate:,.0f}", f"{turn.p50_milliseconds:.1f} / {turn.p99_milliseconds:.0f}",
+         beside(it, "Vault"), beside(it, "etcd")]
+        for it in contests]
+    return markdown(["load", "a second", "p50 / p99, ms", "beside Vault", "beside etcd"], lines)
+
+
+def costs(contests: Sequence[Contest]) -> str:
+    lines = [
+        [it.row.what, f"{(turn := it.typical()).microseconds:,.0f}", f"{turn.disk_bytes:,.0f}", f"{turn.disk_flushes:.2f}",
+         f"{turn.network_bytes:,.0f}"]
+        for it in contests]
+    return markdown(["one request, on all nodes together", "processor time, µs", "bytes to disk", "syncs", "bytes on the network"], lines)
+
+
+def add_goals(table: Table, contests: Sequence[Contest]) -> float:
+    """Returns the most memory that a node had, in bytes."""
+    for contest in contests:
+        row, ours = contest.row, contest.typical()
+        for peer in list(contest.turns)[1:]:
+            theirs, cost = contest.typical(peer), contest.ratio(peer, lambda turn: turn.microseconds)
+            figures = f"{row.what}: processor time, us; peer {peer}", f"{ours.microseconds:,.0f}", f"{theirs.microseconds:,.0f}", f"{cost:.2f}"
+            if peer == OTHER and row.limits:
+                table.add(*figures, f"<= {row.limits[0]}, goal {row.limits[1]}", cost <= row.limits[0])
+            elif peer == OTHER or row.name == "connections":
+                table.add(*figures)
+            if goal := row.times.get(peer):
+                times = contest.ratio(peer, lambda turn: turn.rate)
+                what = f"{row.what}: requests/s; peer {peer}"
+                table.add(what, f"{ours.rate:,.0f}", f"{theirs.rate:,.0f}", f"{times:.2f}", f">= {goal}", times >= goal)
+    memory = max((turn.memory_bytes for contest in contests if contest.row.name != "crowd" for turn in contest.turns[OURS]), default=0)
+    if memory:
+        what = "most memory of a node under these loads, apart from the page cache, MiB"
+        table.add(what, f"{memory / 2**20:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB * 2**20)
+    return memory
+
+
+def measure_many(table: Table, place: Path, few: int, many: int, *, rounds: int, seconds: int) -> None:
+    """The fleet's reads among many secrets, beside those among few."""
+    place.mkdir()
+    with ExitStack() as stack:
+        fleets, secrets = [], dict[str, Sequence[int]]()
+        for name, size in ((OURS, many), ("few", few)):
+            say(f"three nodes get {size:,} secrets")
+            fleets.append(Fleet(name, place / name, stack, None, size))
+            secrets[name] = random.sample(range(size), min(size, SAMPLE))
+            fleets[-1].read_all(secrets[name])
+        contest = Contest(Row("many", f"the fleet reads among {many:,} secrets"), fleets, secrets, Loader(place, seconds), rounds)
+    ratio = contest.ratio("few", lambda turn: turn.microseconds)
+    ours, theirs = (f"{contest.typical(name).microseconds:,.0f}" for name in (OURS, "few"))
+    table.add(f"{contest.row.what}: processor time, us; peer among {few:,}", ours, theirs, f"{ratio:.2f}", f"<= {MANY_TIMES}", ratio <= MANY_TIMES)
+    table.add(f"{contest.row.what}: memory of a node, apart from the page cache, MiB", f"{contest.typical().memory_bytes / 2**20:.0f}")
