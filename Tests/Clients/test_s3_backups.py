@@ -334,6 +334,9 @@ def test_commands_say_what_is_wrong(store: Store, gate: Gate, tmp_path: Path) ->
     key.chmod(0o600)
     for cluster in ("aaaaaaaa", "bbbbbbbb"):
         store.client.put_object(Bucket=bucket, Key=f"two/conclave-{cluster}-1-20260101T000000Z.snapshot", Body=b"no snapshot")
+    # The second schedule began on 31 January, while the first went on.
+    for name in ("1-20260201T000000Z", "697e0a00-20260202T000000Z"):
+        store.client.put_object(Bucket=bucket, Key=f"copied/conclave-aaaaaaaa-{name}.snapshot", Body=b"no snapshot")
     restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *gate.flags]
     for arguments, reason in [
         (["list", "/mnt/backups", *gate.flags], "is not an address like s3://"),
@@ -344,6 +347,7 @@ def test_commands_say_what_is_wrong(store: Store, gate: Gate, tmp_path: Path) ->
         (["restore", f"s3://{bucket}/two", *restore], "end the address with '/'"),
         (["restore", f"s3://{bucket}/none/", *restore], "has no scheduled snapshot"),
         (["restore", f"s3://{bucket}/two/", *restore], "several clusters"),
+        (["restore", f"s3://{bucket}/copied/", *restore], "its restored copy"),
         (["restore", f"s3://{bucket}/two/conclave-aaaaaaaa-1-20260101T000000Z.snapshot", *restore], "not a snapshot"),
         (["save", f"s3://{bucket}/monday", "--data-dir", tmp_path], "only scheduled snapshots go to S3"),
     ]:

@@ -27,6 +27,19 @@ struct SnapshotNameTests {
         #expect(names.obsolete(of: [name(1), name(2), name(9)], keeping: 2, upTo: name(2)).isEmpty)
     }
 
+    @Test func aCopyThatRanBesideItsOriginalIsNoSuccessor() {
+        func snapshot(scheduledOn first: Int64, savedOn day: Int64, cluster: String = "0123abcd") -> String {
+            func time(_ day: Int64) -> Timestamp { Timestamp(millisecondsSince1970: (20_000 + day) * 86_400_000) }
+            return SnapshotName(cluster: cluster, scheduledAt: time(first)).text(at: time(day))
+        }
+        let restored = snapshot(scheduledOn: 5, savedOn: 7)
+        #expect(SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4)]))
+        #expect(!SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 6)]))
+        #expect(!SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4, cluster: "ffffffff")]))
+        // The copy has ended, and the original goes on.
+        #expect(SnapshotName.isSuccessor(snapshot(scheduledOn: 1, savedOn: 8), of: [restored, snapshot(scheduledOn: 1, savedOn: 8)]))
+    }
+
     @Test(arguments: [
         "notes.txt", "conclave-0123abcd-697e0a01-20260101T000000Z.snapshot",
         "conclave-ffffffff-20260101T000000Z.snapshot", "conclave-0123abcd-697e0a00-monday.snapshot",

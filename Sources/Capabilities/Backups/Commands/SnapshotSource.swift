@@ -32,9 +32,10 @@ struct SnapshotSource {
         guard let newest = all.first else {
             throw CommandFailure(description: "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
         }
-        guard Set(all.map { SnapshotName.cluster(in: $0.file) }).count == 1 else {
+        guard SnapshotName.isSuccessor(newest.file, of: all.map(\.file)) else {
             throw CommandFailure(
-                description: "'\(text)' has snapshots of several clusters; name one that 'conclave operator snapshot list' shows for this address")
+                description: "'\(text)' has snapshots of several clusters, or of a cluster and its restored copy; "
+                    + "name one that 'conclave operator snapshot list' shows for this address")
         }
         return newest.file
     }

@@ -20,8 +20,19 @@ struct SnapshotName {
     /// How the names of all schedules of a cluster begin; without one, those of all clusters.
     static func beginning(cluster: String?) -> String { "conclave-" + (cluster.map { "\($0.prefix(8))-" } ?? "") }
 
-    /// The part of a name that tells its cluster.
-    static func cluster(in name: String) -> Substring { name.dropFirst(beginning(cluster: nil).count).prefix(8) }
+    /// Whether the newest of these snapshots can stand for all: they are of one cluster, and no earlier schedule went on after its own began.
+    /// Otherwise it may be of a restored copy, which ran beside the original.
+    static func isSuccessor(_ newest: String, of names: [String]) -> Bool {
+        func origin(_ name: String) -> (cluster: Substring?, scheduledAt: Int64) {
+            let parts = name.split(separator: "-").dropFirst()
+            return (parts.first, parts.dropFirst().first.flatMap { UInt32($0, radix: 16) }.map { Int64($0) * 1_000 } ?? 0)
+        }
+        let own = origin(newest)
+        let start = UTCTime(millisecondsSince1970: own.scheduledAt).text.prefix(19) + "Z"
+        return names.allSatisfy { name in
+            origin(name).cluster == own.cluster && (origin(name).scheduledAt >= own.scheduledAt || time(in: name) ?? "" <= start)
+        }
+    }
 
     func text(at time: Timestamp) -> String {
         let time = UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix { $0 != "." }
