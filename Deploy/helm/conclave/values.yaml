@@ -110,9 +110,12 @@ backups:
     # Or a role that the nodes assume with the token of their service account.
     roleArn: ""
     stsEndpoint: ""
+    # Of that token. Any other store than AWS should have its own.
+    audience: sts.amazonaws.com
 
 restore:
-  # If all volumes are empty, the cluster starts from this snapshot: s3://BUCKET/PREFIX/NAME, s3://BUCKET/PREFIX/ for the newest, or a file.
+  # If all volumes are empty, the cluster starts from this snapshot: a file, s3://BUCKET/PREFIX/NAME, or for the newest
+  # s3://BUCKET/PREFIX/ with its last slash.
   from: ""
 
 networkPolicy:

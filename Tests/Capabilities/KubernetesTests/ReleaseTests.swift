@@ -23,6 +23,7 @@ struct ReleaseRecordTests {
         let annotations = #"{"conclave/empty-0":"true","conclave/founding":"allowed","conclave/step-pods":"ab","other":"x"}"#
         let record = try decode(ReleaseRecord.self, #"{"metadata":{"resourceVersion":"7","annotations":\#(annotations)}}"#)
         #expect(record.allowsFounding && record.isEmpty(0) && !record.isEmpty(1))
+        #expect(record.forgettingSteps().metadata.annotations == ["conclave/step-pods": nil])
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let patch = String(decoding: try encoder.encode(try #require(record.publishing("PEM"))), as: UTF8.self)

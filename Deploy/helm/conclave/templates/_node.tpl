@@ -81,7 +81,7 @@
   projected:
     defaultMode: 0400
     sources:
-      - serviceAccountToken: {audience: sts.amazonaws.com, expirationSeconds: 3600, path: token}
+      - serviceAccountToken: {audience: {{ toJson $v.backups.s3.audience }}, expirationSeconds: 3600, path: token}
 {{- end }}
 {{- end }}
 

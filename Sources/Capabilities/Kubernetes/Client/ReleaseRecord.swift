@@ -37,16 +37,23 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
     func allowingFounding() -> ReleaseRecord { patch([Self.foundingKey: "allowed"]) }
     func noting(step name: String, digest: String?) -> ReleaseRecord { patch([Self.stepPrefix + name: digest]) }
 
+    /// For a new first node. A snapshot that is restored a second time has the same cluster id, and so the same digests.
+    func forgettingSteps() -> ReleaseRecord { patch(removals { $0.hasPrefix(Self.stepPrefix) }) }
+
     /// Nil if the record says so already.
     func publishing(_ authority: String) -> ReleaseRecord? {
-        let outdated = (metadata.annotations ?? [:]).keys.filter { $0.hasPrefix(Self.emptyPrefix) || $0 == Self.foundingKey }
+        let outdated = removals { $0.hasPrefix(Self.emptyPrefix) || $0 == Self.foundingKey }
         guard authority != self.authority || !outdated.isEmpty else { return nil }
-        var patch = patch(Dictionary(uniqueKeysWithValues: outdated.map { ($0, nil) }))
+        var patch = patch(outdated)
         patch.data = [Self.authorityKey: authority]
         return patch
     }
 
     private func annotation(_ key: String) -> String? { metadata.annotations?[key] ?? nil }
+
+    private func removals(where isRemoved: (String) -> Bool) -> [String: String?] {
+        (metadata.annotations ?? [:]).filter { isRemoved($0.key) }.mapValues { _ in nil }
+    }
 
     private func patch(_ annotations: [String: String?]) -> ReleaseRecord {
         ReleaseRecord(metadata: Metadata(resourceVersion: metadata.resourceVersion, annotations: annotations))

@@ -44,7 +44,10 @@ struct PrepareCommand: AsyncParsableCommand {
         InstallWait.endAtSignal()
         let founds = try await InstallWait.until {
             try Self.checkIsMounted("seal-key-file")
-            if ordinal == 0, try await kubernetes.record().allowsFounding { return true }
+            if ordinal == 0, case let record = try await kubernetes.record(), record.allowsFounding {
+                guard try await kubernetes.change(record.forgettingSteps()) else { throw InstallWait.NotYet("\(kubernetes.recordName) has changed") }
+                return true
+            }
             try Self.checkIsMounted("join-authority-file")
             return false
         }
