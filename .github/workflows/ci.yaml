@@ -1,0 +1,92 @@
+# Tests every change. A tag such as v0.9.0 also publishes a release: see docs/develop/release.md.
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {architecture: amd64, runner: ubuntu-24.04}
+          - {architecture: arm64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 240
+    container:
+      # Packages run on the release of Debian that built them, and on later ones.
+      image: swift:6.3.1-bookworm
+      # The tests make namespaces, packet filters and file systems, and leave orphans for a first process to collect.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The lint compares with the first release.
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Trust the checkout, which belongs to another user
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # First, so that the tests run with the versions of libraries that the release has.
+      - name: Package
+        if: github.ref_type == 'tag'
+        env:
+          IMAGE_REGISTRY: ${{ vars.IMAGE_REGISTRY }}
+        run: |
+          ./Deploy/build
+          test -e "dist/conclave-${GITHUB_REF_NAME#v}.tgz" || { echo "the tag $GITHUB_REF_NAME is not the program's version" >&2; exit 1; }
+      - name: Test
+        run: ./Tests/run
+      - uses: actions/upload-artifact@v4
+        if: github.ref_type == 'tag'
+        with:
+          name: ${{ matrix.architecture }}
+          path: dist
+          if-no-files-found: error
+
+  publish:
+    if: github.ref_type == 'tag'
+    needs: build
+    # It has skopeo, helm and gh.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write
+    env:
+      IMAGE_REGISTRY: ${{ vars.IMAGE_REGISTRY }}
+      CHART_REGISTRY: ${{ vars.CHART_REGISTRY }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          path: dist
+      - name: Log in
+        env:
+          USER_NAME: ${{ vars.REGISTRY_USER }}
+          PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+        run: |
+          : "${IMAGE_REGISTRY:?} ${CHART_REGISTRY:?} ${USER_NAME:?} ${PASSWORD:?}"
+          skopeo login --username "$USER_NAME" --password-stdin "${IMAGE_REGISTRY%%/*}" <<<"$PASSWORD"
+          helm registry login --username "$USER_NAME" --password-stdin "${CHART_REGISTRY%%/*}" <<<"$PASSWORD"
+      - name: Publish images and chart
+        run: ./Deploy/publish release dist/amd64 dist/arm64
+      - name: Publish packages and checksums
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes release/*

@@ -1,0 +1,28 @@
+"""The workflow for GitHub Actions, as far as it can be checked without GitHub."""
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+
+import pytest
+
+from support.node import REPOSITORY
+from support.programs import conda
+
+pytestmark = pytest.mark.about("kernel")
+
+WORKFLOW = REPOSITORY / ".github/workflows/ci.yaml"
+
+
+def test_actionlint_accepts_the_workflow_and_shellcheck_its_scripts() -> None:
+    programs = conda("actionlint=1.7", "shellcheck") / "bin"
+    done = subprocess.run([programs / "actionlint", "-shellcheck", programs / "shellcheck", WORKFLOW], capture_output=True, text=True, timeout=60)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_its_scripts_exist_and_the_manual_names_its_settings() -> None:
+    scripts = re.findall(r"\./([\w/]+)", WORKFLOW.read_text())
+    assert len(scripts) == 3 and all(os.access(REPOSITORY / script, os.X_OK) for script in scripts)
+    described = re.findall(r"^\| `([A-Z_]+)`", (REPOSITORY / "docs/develop/release.md").read_text(), flags=re.M)
+    assert set(re.findall(r"(?:vars|secrets)\.(\w+)", WORKFLOW.read_text())) == set(described)
