@@ -219,13 +219,23 @@ def alter_downloads(request: Request) -> Reply:
     pytest.param(lambda _: None, "no answer from https://", id="away"),
     pytest.param(cut_second_part, "cannot upload 's3://", id="cut"),
     pytest.param(on("CompleteMultipartUpload", lambda _: error(200, "InvalidPart")), "InvalidPart", id="error behind status 200"),
-    pytest.param(alter_downloads, "other bytes than it was given", id="altered"),
+    pytest.param(alter_downloads, "returns other bytes", id="altered"),
 ])
 def test_a_failed_save_costs_no_snapshot_and_leaves_nothing(saver: Saver, weather: Weather, reason: str) -> None:
     before = saver.names()
     assert reason in saver.fail(weather)
     saver.calm()
     assert saver.names() == saver.listed() == before and not saver.store.uploads(saver.bucket)
+
+
+def test_an_altered_object_that_the_store_keeps_is_deleted_later(saver: Saver) -> None:
+    before = saver.names()
+    reason = saver.fail(lambda request: error(403, "AccessDenied") if request.operation == "DeleteObject" else alter_downloads(request))
+    saver.calm()
+    [spoiled] = set(saver.names()) - set(before)
+    assert spoiled in reason and "delete that object" in reason
+    new = saver.save()
+    assert saver.names() == [before[-1], new]
 
 
 def test_a_refused_key_is_a_finding_until_the_file_is_right(saver: Saver) -> None:
@@ -269,9 +279,11 @@ def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -
     schedule(saver.node, "--every", "1s")
     assert is_killed.wait(60)
     assert saver.listed() == before and len(saver.store.uploads(saver.bucket)) == 2
-    saver.gate.weather = lambda _: None
+    # The node also starts without its key.
+    saver.store.credentials.unlink()
     saver.node.start()
-    wait_for(lambda: "save_failure" in schedule(saver.node), 30, "the schedule to rest", every=0.2)
+    assert "No such file" in wait_for(lambda: schedule(saver.node).get("save_failure"), 30, "the schedule to rest", every=0.2)
+    saver.calm()
     saver.save()
     assert saver.store.uploads(saver.bucket) == [foreign]
     saver.store.client.abort_multipart_upload(Bucket=saver.bucket, Key=foreign, UploadId=upload["UploadId"])
@@ -359,7 +371,7 @@ def test_commands_say_what_is_wrong(store: Store, gate: Gate, tmp_path: Path) ->
         assert reason in said and "\x1b" not in said
 
 
-def test_settings_that_cannot_work_stop_the_start(gate: Gate, tmp_path: Path) -> None:
+def test_a_check_names_settings_that_cannot_work(gate: Gate, tmp_path: Path) -> None:
     url = ["--snapshot-url", "s3://bucket"]
     for options, reason in [
         ([*url, "--snapshot-directory", tmp_path, *gate.flags], "exclude each other"),

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import ClusterIdentity
 internal import CommandLine
@@ -31,7 +32,9 @@ struct Check: AsyncParsableCommand {
 
     func run() async throws {
         let source = try flags.source()
-        try await check(try ServeSettings(source))
+        let settings = try ServeSettings(source)
+        if ["snapshot-url", "audit-archive-url"].contains(where: { source.given($0) != nil }) { try S3Settings(source).checkFiles() }
+        try await check(settings)
         let given = ServeSettings.names.compactMap { name in source.given(name).map { Setting(setting: name, value: $0.text, from: $0.origin) } }
         switch format {
         case .json: FileHandles.print(JSONText.line(given))

@@ -52,7 +52,11 @@ extension LocalSnapshot {
         } catch KeyringError.notAuthentic {
             throw CommandFailure(description: "the keys in '\(address)' were altered; use another copy")
         }
-        return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: address))
+        do { return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: address)) } catch {
+            guard file != nil else { throw error }
+            // The operator may have named only its prefix.
+            throw CommandFailure(description: "'\(address)': \(error) ('conclave operator snapshot list' shows the others)")
+        }
     }
 }
 

@@ -11,9 +11,11 @@ package struct S3Settings: Sendable {
     /// Gets the credentials.
     let signIn: ClientSettings
 
-    /// Also reads the files of the key and of the authorities, so that a wrong path shows at once.
-    package init(_ source: SettingsSource) throws(CommandFailure) {
-        try self.init(source, variable: Variables.text)
+    /// Reads no file: a key that is wrong for S3 must not keep a node from serving.
+    package init(_ source: SettingsSource) throws(CommandFailure) { try self.init(source, variable: Variables.text) }
+
+    /// Reads the files of the key and of the authorities.
+    package func checkFiles() throws(CommandFailure) {
         if let file = tls.authorities { _ = try TextFile.readPEM(file) }
         do throws(ClientFailure) { _ = try signIn.identity.userCredentials() } catch { throw CommandFailure(description: error.description) }
     }
