@@ -39,20 +39,20 @@ class Installation:
 
     def __init__(self, kubernetes: Kubernetes, folder: Path) -> None:
         self.kubernetes, self.folder = kubernetes, folder
-        self._key: dict = {}
+        self.key: dict = {}
         for step in ("1. Make a namespace", "2. Make the first node", "3. Tell the cluster"):
             self.shell(commands(step))
         accounts, make_key, forward, *client = commands("4. Make the root access key").splitlines()
         account = re.search(r"\d{12}", self.shell(accounts))[0]
         key = json.loads(self.shell(f"{make_key.replace('ACCOUNT', account)} --format json"))
-        self._key = {f"AWS_{name.upper()}": key[name] for name in ("access_key_id", "secret_access_key")}
+        self.key = {f"AWS_{name.upper()}": key[name] for name in ("access_key_id", "secret_access_key")}
         # A reader pastes the key, and types more slowly than the port opens.
         wait = "trap 'kill $!' EXIT; until (: </dev/tcp/127.0.0.1/8443) 2>/dev/null && kill -0 $!; do kill -0 $!; sleep 0.2; done"
         self.shell("\n".join([forward, wait, *(line for line in client if "=..." not in line)]))
 
     def shell(self, script: str) -> str:
         try:
-            return self.kubernetes.shell(script, self.folder, **self._key)
+            return self.kubernetes.shell(script, self.folder, **self.key)
         except AssertionError:
             print(self.kubernetes.shell("kubectl get pods,events || true; kubectl logs job/conclave-first-node --all-containers || true"))
             raise

@@ -1,0 +1,133 @@
+"""The Helm release `conclave` in the namespace `conclave`, as its administrator sees it."""
+from __future__ import annotations
+
+import base64
+import json
+import shlex
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from support.kubernetes import Kubernetes
+from support.node import executable, new_name, new_value
+from support.waiting import wait_for
+
+SECONDS = 300
+NODES = "--selector=app.kubernetes.io/name=conclave"
+
+
+def say(text: str) -> None:
+    """A line of the run's output, which tells what was seen."""
+    print(f"\n    {time.strftime('%T')}  {text}", end=" ", flush=True)
+
+
+class Release:
+    def __init__(self, kubernetes: Kubernetes, chart: Path, folder: Path) -> None:
+        self.kubernetes, self.chart, self.folder = kubernetes, chart, folder
+        # What the cluster has confirmed, by name.
+        self.stored: dict[str, str] = {}
+        self.client_settings: dict[str, str] = {}
+
+    # -- Kubernetes
+
+    def shell(self, script: str, **variables: str) -> str:
+        """With `conclave`, and with the administrator's key once `sign_in` has found it."""
+        program = f'conclave() {{ {shlex.quote(executable())} "$@"; }}'
+        return self.kubernetes.shell(f"{program}\n{script}", self.folder, **self.client_settings, **variables)
+
+    def kubectl(self, arguments: str) -> str:
+        return self.shell(f"kubectl --namespace=conclave {arguments}")
+
+    def helm(self, arguments: str) -> str:
+        return self.shell(f"helm --namespace=conclave {arguments}")
+
+    def find(self, what: str) -> dict:
+        """Empty if there is none."""
+        return json.loads(self.kubectl(f"get {what} --ignore-not-found --output=json") or "{}")
+
+    def secret(self, name: str) -> dict[str, bytes]:
+        return {key: base64.b64decode(value) for key, value in self.find(f"secret {name}").get("data", {}).items()}
+
+    def pods(self) -> dict[str, str]:
+        """The ids of the nodes' pods, by name."""
+        return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in self.find(f"pods {NODES}").get("items", [])}
+
+    def make_namespace(self) -> None:
+        self.shell("kubectl create namespace conclave; kubectl label namespace conclave pod-security.kubernetes.io/enforce=restricted")
+
+    def delete_namespace(self) -> None:
+        self.shell(f"kubectl delete namespace conclave --ignore-not-found --timeout={SECONDS}s")
+
+    def install(self, options: str = "") -> str:
+        """Returns the notes."""
+        return self.helm(f"install conclave {self.chart} --wait --wait-for-jobs --timeout={SECONDS}s {options}")
+
+    def upgrade(self, options: str) -> None:
+        self.helm(f"upgrade conclave {self.chart} --reuse-values --wait --wait-for-jobs --timeout={SECONDS}s {options}")
+
+    def uninstall(self) -> None:
+        self.helm(f"uninstall conclave --cascade=foreground --wait --timeout={SECONDS}s")
+        wait_for(lambda: not self.pods(), SECONDS, "the pods to end", every=1)
+
+    def lose_volume(self, pod: str) -> None:
+        self.kubectl(f"delete pvc data-{pod} --wait=false")
+        self.kubectl(f"delete pod {pod} --ignore-not-found")
+
+    def report(self) -> str:
+        """What tells why a test has failed."""
+        return self.kubernetes.shell("""
+            kubectl get pods --all-namespaces; kubectl --namespace=conclave get pvc,jobs,events | tail -n 40
+            for namespace in conclave shop; do for pod in $(kubectl --namespace=$namespace get pods --output=name); do
+                kubectl --namespace=$namespace logs $pod --all-containers --ignore-errors --prefix --tail=25 2>&1 || true
+            done; done""")
+
+    # -- Conclave
+
+    def sign_in(self) -> None:
+        self.trust({name: value.decode() for name, value in self.secret("conclave-admin").items()})
+
+    def trust(self, key: dict[str, str]) -> None:
+        """Keeps the CA and this access key, as clients do."""
+        (self.folder / "authority.pem").write_text(self.find("configmap conclave-authority")["data"]["ca.pem"])
+        place = {"AWS_ENDPOINT_URL": "https://conclave.conclave.svc:8443", "AWS_REGION": "us-east-1", "AWS_DEFAULT_REGION": "us-east-1"}
+        self.client_settings = {**place, "AWS_CA_BUNDLE": str(self.folder / "authority.pem"), **key}
+
+    def ask(self, command: str, pod: str = "conclave-0") -> dict:
+        """A command on a node. Empty while the node does not answer."""
+        return json.loads(self.kubectl(f"exec {pod} --container=conclave -- conclave {command} --format json 2>/dev/null || true") or "{}")
+
+    def wait_for_nodes(self, count: int) -> set[int]:
+        """Until so many pods are ready, and the cluster has no other members than so many voters that answer. Returns their ids."""
+        def voters() -> set[int]:
+            if len(self.pods()) != count or self.find("statefulset conclave")["status"].get("readyReplicas") != count:
+                return set()
+            members = self.ask("cluster status").get("nodes", [])
+            serving = {node["id"] for node in members if node["voter"] and node["role"] != "unreachable"}
+            return serving if len(serving) == len(members) == count else set()
+
+        return wait_for(voters, SECONDS, f"{count} voters", every=2)
+
+    def check_secrets(self) -> None:
+        """All that were stored are there, and one more can be stored."""
+        name, value = new_name("kept/"), new_value()
+        self.shell(f'printf %s "$VALUE" | conclave secret set {name}', VALUE=value)
+        self.stored[name] = value
+        assert [name for name, value in self.stored.items() if self.shell(f"conclave secret get {name}").rstrip("\n") != value] == []
+
+    @contextmanager
+    def load(self) -> Iterator[None]:
+        """No request may fail meanwhile."""
+        stop, result = (self.folder / name for name in ("stop", "load.json"))
+        for file in (stop, result):
+            file.unlink(missing_ok=True)
+        command = f"exec {sys.executable} {Path(__file__).with_name('load.py')} {stop} {result}"
+        with self.kubernetes.background("load", command, **self.client_settings) as process:
+            wait_for(lambda: result.exists() or process.poll() is not None, 60, "the load to begin")
+            yield
+            stop.touch()
+            assert process.wait(90) == 0, (self.kubernetes.folder / "load.log").read_text()
+        seen = json.loads(result.read_text())
+        say(f"{seen['requests']} requests without retries, {len(seen['failures'])} failed; slowest write and read: {seen['slowest']:.1f} s")
+        assert seen["failures"] == []

@@ -1,0 +1,171 @@
+"""One cluster from `helm install` to its restore from S3. Where a page of the manual has the commands, they are taken from there."""
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import yaml
+
+from images import application_image, node_image
+from release import SECONDS, Release, say
+from store import URL, Store, serving
+from support.kubernetes import Kubernetes, run
+from support.manual import blocks
+from support.node import executable, new_value
+from support.waiting import wait_for
+
+PODS = "docs/use/pods.md"
+WAYS = ("sdk", "run", "agent")
+# Prints a digest of the password, by whichever way it has come.
+APPLICATION = """
+import hashlib, json, os, pathlib, signal, sys, time
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+while True:
+    if "DB_PASSWORD" in os.environ:
+        password = os.environ["DB_PASSWORD"]
+    elif "AWS_ROLE_ARN" in os.environ:
+        exec({sdk!r})
+        password = json.loads(value)["password"]
+    else:
+        password = pathlib.Path("/run/agent/password").read_text()
+    print(hashlib.sha256(password.encode()).hexdigest())
+    time.sleep(2)
+"""
+
+
+@pytest.fixture(scope="module")
+def store(cluster: Kubernetes, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
+    with serving(cluster, tmp_path_factory.mktemp("store")) as made:
+        yield made
+
+
+def version() -> str:
+    return run(executable(), "--version").strip()
+
+
+def follow_notes(release: Release) -> None:
+    """They copy the seal key to seal.key, and store a first secret."""
+    commands = "".join(re.findall(r"^    (.+\n)", release.helm("get notes conclave"), flags=re.M))
+    # A reader types more slowly than the port opens.
+    wait = "trap 'kill $!' EXIT; until (: </dev/tcp/127.0.0.1/8443) 2>/dev/null; do kill -0 $!; sleep 0.2; done"
+    release.shell(commands.replace(" &\n", f" &\n{wait}\n"))
+    release.stored["my/first"] = "something to hide"
+
+
+def start_applications(release: Release) -> None:
+    """The page's pods, one for each way."""
+    ((plain, _), (command,), (sidecar,)) = (blocks(PODS, title) for title in ("With an SDK", "With `conclave run`", "With the agent"))
+    for way, text in zip(WAYS, (plain, plain, sidecar)):
+        text = text.replace("registry.example.org/app", "app:1").replace("registry.example.org/conclave", f"conclave:{version()}")
+        pod = yaml.safe_load(text)
+        pod["metadata"]["name"] = way
+        pod["spec"]["containers"][0] |= yaml.safe_load(command) if way == "run" else {}
+        release.shell(f"kubectl create --filename=- <<<{shlex.quote(json.dumps(pod))}")
+
+
+def wait_for_password(release: Release, password: str) -> None:
+    digest = run("sha256sum", typed=password).split()[0]
+    for way in WAYS:
+        log = f"kubectl --namespace=shop logs {way} --container=app --tail=1 2>/dev/null || true"
+        wait_for(lambda log=log: release.shell(log).strip() == digest, 120, f"the password in the pod '{way}'", every=1)
+
+
+def set_password(release: Release) -> str:
+    password = new_value()
+    release.stored["prod/db"] = json.dumps({"password": password})
+    release.shell('printf %s "$VALUE" | conclave secret set prod/db', VALUE=release.stored["prod/db"])
+    return password
+
+
+class TestLife:
+    def test_install_and_helm_test(self, release: Release) -> None:
+        (commands,) = [block for block in blocks("README.md", "Conclave") if "helm install" in block]
+        printed = release.shell(commands.replace("Deploy/helm/conclave", str(release.chart)).replace("registry.example.org/", ""))
+        assert re.search(r"Phase:\s+Succeeded", printed)
+        nodes = release.wait_for_nodes(3)
+        follow_notes(release)
+        release.sign_in()
+        release.check_secrets()
+        assert "CreateSecret" in release.kubectl("exec conclave-1 -- conclave audit search --secret my/first")
+        assert json.loads(release.shell("aws iam list-roles"))["Roles"] == []
+        say(f"nodes {sorted(nodes)} serve under the level `restricted`, with TLS and the audit trail; `helm test` has passed")
+
+    def test_only_the_bootstrap_job_may_write_secrets(self, release: Release) -> None:
+        def may(account: str, verb: str) -> bool:
+            return release.kubectl(f"auth can-i {verb} secrets --as=system:serviceaccount:conclave:{account} || true").strip() == "yes"
+
+        accounts = [account["metadata"]["name"] for account in release.find("serviceaccounts")["items"]]
+        rights = {(account, verb) for account in accounts for verb in ("create", "update", "patch", "delete") if may(account, verb)}
+        assert rights == {("conclave-bootstrap", "create")}
+
+    def test_pods_read_a_secret_with_their_own_identity(self, release: Release, tmp_path: Path) -> None:
+        program = APPLICATION.format(sdk=blocks(PODS, "With an SDK")[1])
+        release.kubernetes.load_image(application_image(tmp_path, "app:1", Path(executable()), program))
+        release.shell("\n".join(["kubectl create namespace shop", *blocks(PODS, "Create a role")]))
+        password = set_password(release)
+        start_applications(release)
+        wait_for_password(release, password)
+        wait_for_password(release, set_password(release))
+        say("by boto3, by `conclave run` and by the agent; each has followed a change")
+
+        stranger = "kubectl --namespace=shop create token default --audience=sts.amazonaws.com >token"
+        assume = "aws sts assume-role-with-web-identity --role-session-name other --web-identity-token file://token --role-arn"
+        role = release.shell("aws iam get-role --role-name app --query Role.Arn --output text").strip()
+        assert "AccessDenied" in release.shell(f"{stranger}; {assume} {role} 2>&1 || true")
+        release.shell("kubectl --namespace=shop delete pods --all --wait=false")
+
+    def test_three_to_five_to_three_nodes(self, release: Release) -> None:
+        three = release.wait_for_nodes(3)
+        with release.load():
+            release.upgrade("--set replicas=5")
+            five = release.wait_for_nodes(5)
+            release.upgrade("--set replicas=3")
+            assert release.wait_for_nodes(3) == three < five
+            say(f"nodes {sorted(three)}, then {sorted(five)}, then {sorted(three)}")
+        release.check_secrets()
+
+    def test_a_lost_volume(self, release: Release) -> None:
+        before = release.wait_for_nodes(3)
+        release.lose_volume("conclave-1")
+        wait_for(lambda: release.wait_for_nodes(3) != before, SECONDS, "a new node")
+        after = release.wait_for_nodes(3)
+        assert len(after & before) == 2
+        release.check_secrets()
+        say(f"node {min(after - before)} has replaced node {min(before - after)}")
+
+    def test_an_upgrade_under_load(self, release: Release, store: Store, tmp_path: Path) -> None:
+        """To another image of the same release, and with backups. test_bad_weather.py has the upgrade from the last release."""
+        release.kubernetes.load_image(node_image(tmp_path, "conclave:next", Path(executable())))
+        nodes, pods, key = release.wait_for_nodes(3), release.pods(), release.secret("conclave-seal")
+        with release.load():
+            release.upgrade(f"--set image.tag=next --set backups.every=1m {store.offer(release)}")
+            assert release.wait_for_nodes(3) == nodes
+        assert set(release.pods().values()).isdisjoint(pods.values())
+        is_same_key = release.secret("conclave-seal") == key
+        assert is_same_key
+        release.check_secrets()
+
+    def test_a_restore_from_s3_with_only_the_seal_key(self, release: Release, store: Store) -> None:
+        password = set_password(release)
+        # The next snapshot may have begun before that write.
+        earlier = len(store.snapshots(release))
+        wait_for(lambda: len(store.snapshots(release)) >= earlier + 2, SECONDS, "two scheduled snapshots", every=3)
+        volumes = {claim["spec"]["volumeName"] for claim in release.find("pvc")["items"]}
+        release.delete_namespace()
+        say(f"the namespace is gone; {URL} has {len(store.snapshots(release))} snapshots")
+
+        release.make_namespace()
+        release.kubectl("create secret generic conclave-seal --from-file=seal.key")
+        release.install(f"--set restore.from={URL}/ {store.offer(release)}")
+        nodes = release.wait_for_nodes(3)
+        assert volumes.isdisjoint(claim["spec"]["volumeName"] for claim in release.find("pvc")["items"])
+        # Clients have kept their CA and key, and pods their role.
+        release.check_secrets()
+        start_applications(release)
+        wait_for_password(release, password)
+        release.shell("kubectl delete namespace shop --wait=false")
+        say(f"nodes {sorted(nodes)} on new volumes serve all secrets, to the old access key and to the pods")
