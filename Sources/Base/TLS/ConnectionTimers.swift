@@ -42,11 +42,12 @@ package final class ConnectionTimers {
     private func arm(_ loop: any EventLoop) {
         guard let deadline = heap.first?.deadline, deadline < wakeUp?.deadline ?? .distantFuture else { return }
         wakeUp?.task.cancel()
-        wakeUp = (deadline, loop.assumeIsolated().scheduleTask(deadline: deadline) { self.fire(loop) })
+        wakeUp = (deadline, loop.assumeIsolated().scheduleTask(deadline: deadline) { self.fire(loop, for: deadline) })
     }
 
-    private func fire(_ loop: any EventLoop) {
-        wakeUp = nil
+    private func fire(_ loop: any EventLoop, for deadline: NIODeadline) {
+        // The loop still runs a cancelled task that it has already taken. The task that replaced it must not be forgotten then.
+        if wakeUp?.deadline == deadline { wakeUp = nil }
         let now = loop.now
         while let timer = heap.first, timer.deadline <= now { remove(timer)?() }
         arm(loop)
