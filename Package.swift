@@ -234,6 +234,7 @@ let package = Package(
             tests("RotationTests", on: ["APISupport", "StateSupport"]),
             tests("ReplicasTests", on: ["APISupport", "StateSupport"]),
             tests("SecretsManagerTests", on: ["APISupport", "SeededRandom"]),
+            tests("ParameterStoreTests", on: ["StateSupport"]),
             tests("AuditTests", on: ["StateSupport"]),
             tests("BackupsTests", on: ["StateSupport"]),
             tests("SignInTests", on: ["StateSupport"]),

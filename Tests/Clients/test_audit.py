@@ -142,6 +142,31 @@ def test_each_read_names_its_version_however_it_is_answered(node, sm, secret, na
     assert 0 < sum(row["calls"] for row in told(node, "audit", "cost")[0]["months"]) <= calls
 
 
+@pytest.mark.about("parameterstore")
+def test_a_parameters_records_name_its_versions_and_never_a_value(node):
+    ssm, name, values = user_clients(node, "ssm:*", "kms:*")("ssm"), new_name("/audited/"), [new_value(), new_value()]
+    key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
+    answers = [
+        ssm.put_parameter(Name=name, Value=values[0], Type="String", Tags=[{"Key": "team", "Value": "blue"}]),
+        ssm.put_parameter(Name=name, Value=values[1], Type="SecureString", KeyId=key, Overwrite=True),
+        ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["old"]),
+        ssm.get_parameter(Name=f"{name}:old"),
+        ssm.get_parameter(Name=name),
+        ssm.get_parameter_history(Name=name, WithDecryption=True),
+        ssm.delete_parameters(Names=[name]),
+    ]
+    by_id = {record["requestID"]: record for record in records(node, "--action", "ssm:*")}
+    found = [by_id[answer["ResponseMetadata"]["RequestId"]] for answer in answers]
+    arn = f"arn:aws:ssm:{node.region}:{ACCOUNT}:parameter{name}"
+    assert [[one["ARN"] for one in record["resources"]] for record in found] == [[arn], [arn, key], [arn], [arn], [arn], [arn, key], [arn]]
+    data = [record.get("additionalEventData", {}) for record in found]
+    assert [one.get("versionsWritten") for one in data[:3]] == [["1"], ["2"], ["1"]]
+    # Without decryption nobody has seen the value.
+    assert [one.get("versionsRead") for one in data[3:6]] == [["1"], None, ["1", "2"]]
+    assert (found[0]["requestParameters"], data[0]["tag"]) == ({"name": name, "type": "String"}, "team=blue")
+    assert_not_stored(node, *values)
+
+
 def test_strangers_are_summed_up(node):
     began = time.monotonic()
     for _ in range(20):

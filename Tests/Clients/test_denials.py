@@ -1,4 +1,5 @@
-"""A Deny holds on every path: each operation that returns a value, changes a secret or destroys one, by each path, against each kind of Deny.
+"""A Deny holds on every path: each operation that returns a value, changes or destroys a secret or a parameter, by each path, against each
+kind of Deny.
 
 A new operation of the server gets a row in `ROWS`, or its name in `OTHERS`. A new service that speaks JSON also gets its prefix in
 `support.denials.TARGETS`. Paths and kinds of Deny are in that module, too.
@@ -22,7 +23,7 @@ from support.node import new_name, new_token, new_value
 from support.regions import AWAY, Regions
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("iam", "secretsmanager"), pytest.mark.xdist_group("denials")]
+pytestmark = [pytest.mark.about("iam", "secretsmanager", "parameterstore"), pytest.mark.xdist_group("denials")]
 
 READ, ROTATE = "secretsmanager:GetSecretValue", "secretsmanager:RotateSecret"
 DECRYPT, WRITE = ("kms:Decrypt",), ("kms:GenerateDataKey", "kms:Decrypt")
@@ -112,8 +113,51 @@ def request_tags(scene: Scene) -> list[dict]:
     return [equals("aws:RequestTag/env", "prod"), {"ForAnyValue:StringEquals": {"aws:TagKeys": "team"}}]
 
 
+def parameters() -> Iterator[Row]:
+    def row(operation: str, members: Any, **more: Any) -> Row:
+        more = {"paths": ("user", "role"), "variant": "parameter", "prepare": lambda scene: scene.parameter, **more}
+        return Row(f"ssm:{operation}", members, of_parameter=True, **more)
+
+    def read(operation: str, members: Any, **more: Any) -> Row:
+        return row(
+            operation, lambda s: {**members(s), "WithDecryption": True}, key=DECRYPT, returns_value=True, closed=STEP + ABROAD,
+            **{"paths": ("user", "step", "other account"), **more})
+
+    def tagged(scene: Scene) -> dict:
+        return {"ResourceType": "Parameter", "ResourceId": scene.parameter}
+
+    def name_new(scene: Scene) -> None:
+        scene.notes["new arn"] = f"arn:aws:ssm:*:*:parameter/{scene.name}"
+
+    def flag(key: str) -> Any:
+        return lambda scene: [equals(key, "true")]
+
+    yield read("GetParameter", lambda s: {"Name": s.parameter}, paths=DIRECT)
+    yield read("GetParameter", lambda s: {"Name": f"arn:aws:ssm:{s.node.region}:{s.owner.number}:parameter{s.parameter}:old"}, variant="ARN, label")
+    yield read("GetParameters", lambda s: {"Names": ["/none", f"{s.parameter}:1"]})
+    yield read("GetParameterHistory", lambda s: {"Name": s.parameter})
+    yield read(
+        "GetParametersByPath", lambda s: {"Path": f"/{s.name}", "Recursive": True},
+        on=("ssm:GetParametersByPath", "ssm:GetParameter", "ssm:GetParameters"))
+    yield row(
+        "PutParameter", lambda s: {"Name": s.parameter, "Value": new_value(), "Overwrite": True}, key=("kms:Encrypt",),
+        conditions=flag("ssm:Overwrite"))
+    yield row(
+        "PutParameter",
+        lambda s: {"Name": f"/{s.name}", "Value": new_value(), "Type": "SecureString", "KeyId": s.key, "Tags": TAGS, "Tier": "Advanced"},
+        variant="new", on=("ssm:PutParameter", "ssm:AddTagsToResource"), key=("kms:GenerateDataKey",), conditions=request_tags, is_new=True,
+        prepare=name_new)
+    yield row("LabelParameterVersion", lambda s: {"Name": s.parameter, "Labels": ["old"]})
+    yield row("UnlabelParameterVersion", lambda s: {"Name": s.parameter, "Labels": ["old"], "ParameterVersion": 1})
+    yield row("AddTagsToResource", lambda s: {**tagged(s), "Tags": TAGS}, conditions=request_tags)
+    yield row("RemoveTagsFromResource", lambda s: {**tagged(s), "TagKeys": ["team"]}, conditions=lambda s: request_tags(s)[1:])
+    yield row("DeleteParameter", lambda s: {"Name": s.parameter})
+    yield row("DeleteParameters", lambda s: {"Names": ["/a/none", s.parameter]})
+
+
 ROWS = [
     *reads(),
+    *parameters(),
     # Changes.
     Row(
         "secretsmanager:CreateSecret", lambda s: {"Name": s.notes["new name"], "KmsKeyId": s.key, "Tags": TAGS, **value(s)},
@@ -174,7 +218,7 @@ ROWS = [
     on_key("ScheduleKeyDeletion"),
 ]
 
-# These return no value of a secret, and neither change nor destroy one.
+# These return no value of a secret or a parameter, and neither change nor destroy one.
 OTHERS = {
     "secretsmanager": """
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
@@ -183,6 +227,7 @@ OTHERS = {
         DescribeSignIn ListRotations ListSecretAccess ListSignInSessions ListSnapshots SearchAuditRecords SearchSecrets VerifyAuditTrail
         EndConsoleSession RenewConsoleSession WatchSecrets""",
     "cloudtrail": "LookupEvents",
+    "ssm": "DescribeParameters ListTagsForResource",
     "kms": """
         CancelKeyDeletion CreateAlias CreateKey DeleteAlias DescribeKey DisableKeyRotation EnableKey EnableKeyRotation Encrypt
         GenerateDataKeyWithoutPlaintext GenerateRandom GetKeyPolicy GetKeyRotationStatus ListAliases ListGrants ListKeyPolicies ListKeyRotations

@@ -38,6 +38,7 @@ class Scene:
         self.key, self.alias = make_key(node), f"alias/{self.name}"
         kms.create_alias(AliasName=self.alias, TargetKeyId=self.key)
         self.secret = node.client().create_secret(Name=self.name, SecretString="x", KmsKeyId=self.key, Tags=tags)["ARN"]
+        node.client(service="ssm").put_parameter(Name=f"/{self.name}/one", Value="x", Type="SecureString", KeyId=self.alias, Tags=tags)
         self.function = register(node, Tags={"team": "red"})
         node.client(service="lambda").add_permission(
             FunctionName=self.function, StatementId="ann", Action="lambda:GetFunction", Principal=ann.arn)
@@ -54,6 +55,8 @@ class Scene:
             ("secretsmanager:CreateSecret", name, {"Name": name}),
             ("secretsmanager:ValidateResourcePolicy", name, {"SecretId": name, "ResourcePolicy": policy(let(ACCOUNT, READ))}),
             ("ssm:GetParameter", f"arn:aws:ssm:{self.node.region}:{ACCOUNT}:parameter{parameter}", {"Name": parameter, "WithDecryption": True}),
+            ("ssm:GetParameter", f"/{name}/one", {"Name": f"/{name}/one", "WithDecryption": True}),
+            ("ssm:GetParametersByPath", f"/{name}/", {"Path": f"/{name}/"}),
             ("iam:GetPolicy", MANAGED, {"PolicyArn": MANAGED}),
             ("iam:GetUser", self.bounded, {"UserName": name}),
             ("iam:GetRole", self.role, {"RoleName": name}),

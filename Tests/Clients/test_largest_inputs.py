@@ -28,7 +28,8 @@ OWN = {
     "ListRotations": lambda stock: {},
     "SearchSecrets": lambda stock: {"Text": text(512), "Prefix": text(512), "Folders": True, "Counts": True, "MaxResults": 100},
     "WatchSecrets": lambda stock: {
-        "SecretIds": [f"{number:0512}" for number in range(1_000)], "Prefixes": [f"{number:0512}" for number in range(100)], "WaitSeconds": 300},
+        "SecretIds": [f"{number:0512}" for number in range(1_000)], "Prefixes": [f"{number:0512}" for number in range(100)], "WaitSeconds": 300,
+        "ParameterNames": [f"/{number:0300}" for number in range(1_000)], "ParameterPaths": [f"/{number:0900}" for number in range(100)]},
     "DescribeCluster": lambda stock: {},
     **dict.fromkeys(("GetStatus", "GetClusterStatus", "GetAuditCost", "VerifyAuditTrail", "ListRegions", "ListSnapshots"), lambda stock: {}),
     "SearchAuditRecords": lambda stock: {"secret": "*?" * 128, "principal": "*?" * 100, "action": "*" * 256, "limit": 2_000},

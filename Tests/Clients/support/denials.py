@@ -46,7 +46,8 @@ class Account:
 
     def __init__(self, node: Node, number: str, credentials: dict) -> None:
         self.node, self.number, self.credentials = node, number, credentials
-        self.sm, self.kms, self.iam = (as_somebody(node, credentials, service) for service in ("secretsmanager", "kms", "iam"))
+        services = ("secretsmanager", "kms", "iam", "ssm")
+        self.sm, self.kms, self.iam, self.ssm = (as_somebody(node, credentials, service) for service in services)
 
 
 class World:
@@ -83,6 +84,8 @@ class Row:
     """Whether the answer has the secret's value. Such a call is also made before each Deny, so that the server has it cached."""
     is_new: bool = False
     """Whether it makes the secret, which therefore has no policy."""
+    of_parameter: bool = False
+    """Whether it is about the scene's parameter in place of its secret."""
     prepare: Callable[[Scene], object] = lambda scene: None
     around: Callable[[Scene], AbstractContextManager] | None = None
     """For a state in which the secret's policy cannot be changed."""
@@ -162,6 +165,15 @@ class Scene:
         node.client(service="lambda").add_permission(FunctionName=arn, StatementId="other", Action="lambda:*", Principal=self.world.other.number)
         return arn
 
+    @cached_property
+    def parameter(self) -> str:
+        """With the secret's key and tags, alone in its path. The first of its two versions has the label `old`."""
+        ssm, name = self.owner.ssm, f"/{self.name}/one"
+        ssm.put_parameter(Name=name, Value=new_value(), Type="SecureString", KeyId=self.key, Tags=TAGS)
+        ssm.label_parameter_version(Name=name, Labels=["old"])
+        ssm.put_parameter(Name=name, Value=new_value(), Overwrite=True)
+        return name
+
     def start_rotation(self) -> None:
         if not self.owner.sm.describe_secret(SecretId=self.arn).get("RotationEnabled"):
             self.owner.sm.rotate_secret(SecretId=self.arn, RotationLambdaARN=self.function)
@@ -182,6 +194,9 @@ class Scene:
     def _call(self) -> str:
         answer = signed(self.node, self.credentials, *self.row.operation.split(":"), self.row.members(self))
         has_value = MARKER.encode() in answer.body
+        # A Deny on a parameter does not refuse the listing of its path, but keeps the parameter out.
+        if self.row.operation == "ssm:GetParametersByPath" and answer.body == b'{"Parameters":[]}':
+            return "denied"
         if answer.status == 200 and not (errors := json.loads(answer.body or "{}").get("Errors")):
             return "ok" if has_value == self.row.returns_value else "a value where none belongs, or none where one does"
         assert not has_value
@@ -336,10 +351,13 @@ def denials(scene: Scene) -> Iterator[tuple[Callable[[Scene, dict], AbstractCont
     for action in row.actions:
         is_of_key = action.startswith("kms:")
         resource = scene.key if is_of_key else scene.notes["new arn"] if row.is_new else scene.arn[:-6] + "??????"
+        tags = [{"aws:ResourceTag/team": "blue"}, {"aws:ResourceTag/env": "prod"}]
+        if row.of_parameter and not row.is_new:
+            resource, tags = f"arn:aws:ssm:*:*:parameter{scene.parameter}", [*tags, {"ssm:resourceTag/team": "blue"}]
         yield in_own_policy, deny(action, Resource=resource)
-        for tag in ({"aws:ResourceTag/team": "blue"}, {"aws:ResourceTag/env": "prod"}):
+        for tag in [] if row.of_parameter and row.is_new else tags:
             yield in_own_policy, deny(action, Condition={"StringEquals": tag})
-        of_resource = [] if row.is_new else [in_key_policy if is_of_key else in_secret_policy]
+        of_resource = [] if row.is_new or row.of_parameter else [in_key_policy if is_of_key else in_secret_policy]
         yield from ((place, deny(action)) for place in of_resource)
         for condition in row.conditions(scene):
             yield from ((place, deny(action, Condition=condition)) for place in (in_own_policy, *of_resource))

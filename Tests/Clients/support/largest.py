@@ -19,6 +19,7 @@ from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 
 ALLOW = {"Effect": "Allow", "Action": "*", "Resource": "*"}
+REMINDER = {"Type": "NoChangeNotification", "Version": "1.0", "Attributes": {"After": "999999", "Unit": "Days"}}
 ZIP_BYTES = 50 * MIB - 1
 
 # Members that only another answer can fill, that exclude another member, or that ask for what the product does not have.
@@ -60,6 +61,10 @@ def wildcards(length: int, **statement: Any) -> str:
     """A policy of about that many characters, most of them patterns that every decision by it must try."""
     patterns = [f"arn:aws:s3:::*{'a' * 60}b{number}*" for number in range((length - 300) // 86)]
     return policy({**ALLOW, "Resource": [*patterns, "*"], **statement})
+
+
+def parameter_tags() -> list[dict]:
+    return [{"Key": text(128, r"\p{L}"), "Value": text(256, r"\p{L}")} for _ in range(COUNTS["Tags"])]
 
 
 def largest_zip() -> bytes:
@@ -146,7 +151,20 @@ class Largest:
             "CreateGrant.Constraints": lambda: {"EncryptionContextSubset": {f"k{number}": "v" * 384 for number in range(8)}},
             "CreateGrant.Operations": lambda: ["Encrypt", "Decrypt", "GenerateDataKey", "ReEncryptFrom", "ReEncryptTo", "CreateGrant"],
             "CreateAlias.AliasName": lambda: new_name("alias/").ljust(256, "a"),
-            "GetParameters.Names": lambda: [f"/aws/reference/secretsmanager/{self._new_secret(4_096)}" for _ in range(10)],
+            "GetParameters.Names": lambda: [
+                *(f"/aws/reference/secretsmanager/{self._new_secret(4_096)}" for _ in range(5)), *(self._new_parameter() for _ in range(5))],
+            "DeleteParameters.Names": lambda: [self._new_parameter() for _ in range(10)],
+            "PutParameter.Name": lambda: f"/{new_name('')}/".ljust(950, "a"),
+            "PutParameter.Type": lambda: "SecureString",
+            "PutParameter.Tier": lambda: "Advanced",
+            "PutParameter.DataType": lambda: "text",
+            "GetParameterHistory.Name": lambda: self._new_parameter(versions=50),
+            "GetParametersByPath.Path": lambda: [self._new_parameter(path) for path in [f"/{new_name('')}"] * 10][0].rsplit("/", 1)[0],
+            "GetParametersByPath.ParameterFilters": lambda: [{"Key": "KeyId", "Values": [*(text(1_024) for _ in range(49)), self.key]}],
+            "DescribeParameters.Filters": lambda: None,
+            "DescribeParameters.ParameterFilters": lambda: [
+                {"Key": "Name", "Option": "Contains", "Values": [*(text(1_024) for _ in range(49)), "a"]},
+                *({"Key": f"tag:{number}", "Values": [text(40) for _ in range(50)]} for number in range(99))],
             "GetParameter.Name": lambda: f"/aws/reference/secretsmanager/{self.secret}",
             "AddPermission.Action": lambda: "lambda:InvokeFunction",
             "RemovePermission.StatementId": lambda: "for-rotation",
@@ -160,6 +178,14 @@ class Largest:
             "secretsmanager.Filters": lambda: [{"Key": "all", "Values": [" ".join(["a" * 50] * 10)] * 10}] * 10,
             "secretsmanager.CrossAccountReplicaARN": lambda: f"arn:aws:secretsmanager:{self.node.region}:{'9' * 12}:secret:{'a' * 512}-AbCdEf",
             "secretsmanager.RemoveReplicaRegions": lambda: [f"{'a' * 120}-{number}" for number in range(256)],
+            **dict.fromkeys(["ssm.Name", "ssm.ResourceId"], self._new_parameter),
+            "ssm.ResourceType": lambda: "Parameter",
+            "ssm.ParameterVersion": lambda: 1,
+            "ssm.Value": lambda: "\U0001f511" * 8_192,
+            "ssm.Tags": parameter_tags,
+            "ssm.Labels": lambda: [text(100, "[a-z0-9]+") for _ in range(10)],
+            "ssm.AllowedPattern": lambda: "(?:" + "a|" * 509 + ".)*",
+            "ssm.Policies": lambda: json.dumps([REMINDER] * 10).ljust(4_096),
             "kms.Policy": lambda: padded(policy(*[let(ACCOUNT, "kms:*")] * 100), 32_768),
             "kms.PolicyName": lambda: "default",
             "sts.Policy": lambda: padded(policy(ALLOW), 2_048),
@@ -241,6 +267,14 @@ class Largest:
     def _new_secret(self, byte_count: int = 65_536) -> str:
         tags = [{"Key": text(128), "Value": text(256)} for _ in range(0 if self.operation == "TagResource" else 50)]
         return self.node.client().create_secret(Name=new_name(), SecretString="\x01" * byte_count, Description=text(2_048), Tags=tags)["Name"]
+
+    def _new_parameter(self, path: str = "", versions: int = 1) -> str:
+        ssm, name = self.node.client(service="ssm"), f"{path}/{new_name('')}".ljust(950, "a")
+        members = {"Name": name, "Value": "\x01" * 8_192, "Type": "SecureString", "KeyId": self.key, "Tier": "Advanced", "Description": text(1_024)}
+        ssm.put_parameter(**members, Tags=[] if self.operation == "AddTagsToResource" else parameter_tags())
+        for _ in range(versions - 1):
+            ssm.put_parameter(**members, Overwrite=True)
+        return name
 
     def _token(self) -> str:
         """As long as it may be, of a provider that the role trusts."""

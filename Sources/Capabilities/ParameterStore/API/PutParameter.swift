@@ -82,7 +82,7 @@ enum PutParameter: Operation {
     }
 
     private static func attempt(_ request: PutRequest, _ call: Call, left: Int) throws(APIError) -> Reply<Output> {
-        let isCurrent = left < attemptsMax
+        let isCurrent = left < attemptsMax || call.state.isCurrent && call.services.state.applier.isEverythingVisible
         @Sendable func again() throws(APIError) -> Reply<Output> {
             // Intelligent-Tiering goes by the account's counts, which all its parameters change.
             let settled =

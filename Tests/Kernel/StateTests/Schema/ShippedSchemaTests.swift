@@ -2,6 +2,7 @@ import Testing
 
 @testable import Backups
 @testable import KMS
+@testable import ParameterStore
 @testable import Providers
 @testable import Replicas
 @testable import Rotation
@@ -31,12 +32,13 @@ struct ShippedSchemaTests {
                 (SecretRotationCommand.self, [21]), (FunctionCommand.self, [22]), (AnchorTrail.self, [23, 29]), (ChangeKeys.self, [24]),
                 (RekeyCommand.self, [26]), (SealCommand.self, [27]), (AccountReplicaCommand.self, [28]),
                 (SwitchAudit.self, [30]), (ClusterAccountCommand.self, [33]), (SignInCommand.self, [34]), (ProviderCommand.self, [35]),
+                (ParameterCommand.self, [36]),
             ], in: schema.commandDecoders)
     }
 
     @Test("tags of answers")
     func answers() {
-        expect([(SecretAnswer.self, [1, 2, 3]), (RegionAnswer.self, [20, 21])], in: schema.answerDecoders)
+        expect([(SecretAnswer.self, [1, 2, 3]), (RegionAnswer.self, [20, 21]), (ParameterAnswer.self, [40])], in: schema.answerDecoders)
         #expect(Outcome.ownTags == [4, 5, 6])
         #expect([Outcome.session(1, history: 2), .deliveries([])].map { $0.encode()[1] } == [20, 21])
     }
@@ -47,7 +49,7 @@ struct ShippedSchemaTests {
         expect(
             [
                 (SecretFailure.self, Array(1...16) + [22]), (RegionFailure.self, [30]), (RotationFailure.self, [31]),
-                (SealFailure.self, [cluster | 20, cluster | 21, cluster | 22]),
+                (SealFailure.self, [cluster | 20, cluster | 21, cluster | 22]), (ParameterFailure.self, [40]),
             ], in: schema.refusalDecoders)
         let own: [StoreFailure] = [.accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired, .cluster(.lastNode), .accessChanged]
         #expect(own.map { Outcome.failed($0).encode()[2] } == [17, 18, 19, 20, 21, 23])
@@ -60,7 +62,8 @@ struct ShippedSchemaTests {
         let names = [
             "secrets", "values", "policies", "listing", "deletions", "accounts", "accessKeys", "nodes", "joinTokens", "cluster", "proposals",
             "proposalOrder", "versions", "identities", "regions", "replication", "deliveries", "rotations", "functions", "code", "invocations",
-            "alarms", "audit", "keys", "keyMaterial", "dated", "signIn", "removals", "meta",
+            "alarms", "audit", "keys", "keyMaterial", "dated", "signIn", "removals", "parameters", "parameterVersions", "parameterCounts",
+            "parameterPolicies", "parameterRemovals", "meta",
         ]
         #expect(schema.tables.map(\.name) == names)
         #expect(try StoreFixture().store.tables.all.map(\.name) == names)
@@ -70,10 +73,11 @@ struct ShippedSchemaTests {
     func sweep() {
         let names = [
             "regions", "identities", "accessKeys", "keyMaterial", "keys", "accounts", "cluster", "nodes", "joinTokens", "functions", "code",
-            "invocations", "audit", "policies", "replication", "rotations", "secrets", "versions", "values", "signIn", "removals",
+            "invocations", "audit", "policies", "replication", "rotations", "secrets", "versions", "values", "signIn", "removals", "parameters",
+            "parameterVersions", "parameterRemovals",
         ]
         #expect(schema.sweeps.map(\.table.name) == names)
-        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...20))
+        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...23))
     }
 
     @Test("the sweep ends where release 0.8.0 ends it, until every node knows the later tables")

@@ -55,7 +55,9 @@ final class RekeyingTests {
     private func sweepAll() throws { try rotate { $0.phase == .rewrapping && $0.sweep == nil } }
 
     @Test func everyTableIsSweptOrHasNothingEncrypted() {
-        let plain = ["listing", "deletions", "dated", "deliveries", "alarms", "proposals", "proposalOrder", "meta"]
+        let plain = [
+            "listing", "deletions", "dated", "deliveries", "alarms", "proposals", "proposalOrder", "meta", "parameterCounts", "parameterPolicies",
+        ]
         #expect((fixture.store.schema.sweeps.map(\.table.name) + plain).sorted() == fixture.store.tables.all.map(\.name).sorted())
     }
 

@@ -5,7 +5,6 @@ import Testing
 import struct Raft.NodeID
 
 @testable import State
-@testable import StateSupport
 
 /// The leader of a cluster of one node, which waits for nobody.
 extension StoreFixture {

@@ -1,0 +1,61 @@
+import CPCRE2
+import Testing
+
+@testable import API
+@testable import Crypto
+@testable import ParameterStore
+@testable import State
+
+@Suite("What a value or a policy must look like")
+struct ValueCheckTests {
+    private func verdict(_ pattern: String, _ text: String) -> PatternVerdict {
+        Array(text.utf8).withUnsafeBytes { JavaPattern(pattern)?.verdict(on: $0) ?? .malformed }
+    }
+
+    @Test(arguments: [
+        (#"\d+"#, "12", "12\n"), ("a|ab", "ab", "abc"), ("(?=.*[A-Z]).{3}", "aBc", "abc"), (#"\u00e9\p{Alpha}"#, "éa", "éé"),
+        (#"[\p{Digit}x]\P{Space}"#, "1a", "1 "), (#"\Q[&&(*\E"#, "[&&(*", "a"), ("[]a]+", "]a", "b"), (#"\[a&&b"#, "[a&&b", "a"), (".", "😀", "\r"),
+    ])
+    func `a pattern means what it does in Java`(pattern: String, good: String, bad: String) {
+        #expect(verdict(pattern, good) == .matches && verdict(pattern, bad) == .differs)
+    }
+
+    @Test(arguments: ["(", "[a", "a\\", "[a-z&&[^b]]", "[a[b]]", "a(*ACCEPT)", #"\u12"#, #"\C"#])
+    func `a pattern that is malformed, or would mean something else, is refused`(pattern: String) { #expect(verdict(pattern, "a") == .malformed) }
+
+    /// The second one takes few steps, each of which scans the whole text.
+    @Test(arguments: [#"(a+)+\d"#, #"(?:(?=a*+!)a|(?=a*+!)a)*\d"#])
+    func `a pattern that would run for ever is cut off`(pattern: String) {
+        #expect(verdict(pattern, String(repeating: "a", count: 8_000) + "!") == .tooCostly)
+    }
+
+    @Test(arguments: [
+        (DataType.hostname, "a-1.example.org.", "a-.org"), (.email, "a.b@example.org", "a@"), (.float, "-1.5e3", "1e"), (.binary, "YWI=", "YWI"),
+        (.ipv4Address, "192.0.2.1", "192.0.2.1\0"), (.ipv6Address, "2001:db8::1", "192.0.2.1"), (.url, "https://a/b", "a/b"),
+        (.json, #"{"a":[1]}"#, "[1,]"), (.jsonc, "{\"//\\\"\":[1,/* ] */],} // end", "1 /*"), (.region, "us-gov-west-1", "west"),
+    ])
+    func `a data type takes its own values`(type: DataType, good: String, bad: String) {
+        #expect(type.admits(SecretBytes(utf8: good), isList: false) && !type.admits(SecretBytes(utf8: bad), isList: false))
+    }
+
+    @Test func `only a reference to a parameter counts as nesting`() {
+        let nests = ["a{{ssm:x}}", "{{{ ssm-secure:x}}", "{{ .Values.x }}", "{{ssm:", "{"].map {
+            Array($0.utf8).withUnsafeBytes(PutRequest.nestsParameter)
+        }
+        #expect(nests == [true, true, false, false, false])
+    }
+
+    @Test func `policies read back in one spelling`() throws {
+        func policy(_ type: String, _ attributes: String) -> String { #"{"Type":"\#(type)","Version":"1.0","Attributes":{\#(attributes)}}"# }
+        func read(_ text: String) throws -> [String] { try ParameterPolicy.list("[\(text)]", now: Timestamp(millisecondsSince1970: 1)).map(\.text) }
+        #expect(
+            try read(policy("Expiration", #""Timestamp":"2030-01-01T01:00:00.000+01:00""#)) == [
+                policy("Expiration", #""Timestamp":"2030-01-01T00:00:00Z""#)
+            ])
+        #expect(try read("{}") == [])
+        for attributes in [#""After":"0","Unit":"Days""#, #""After":"1","Unit":"Weeks""#, #""After":"1","Unit":"Days","Before":"1""#] {
+            #expect(throws: APIError.self) { try read(policy("NoChangeNotification", attributes)) }
+        }
+        #expect(throws: APIError.self) { try read(policy("Expiration", #""Timestamp":"1970-01-01T00:00:00Z""#)) }
+    }
+}

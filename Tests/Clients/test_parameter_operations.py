@@ -1,0 +1,206 @@
+"""Parameters as an operator meets them: at rest, in snapshots, under new keys, during an upgrade, in findings, sinks, explain and the watch call."""
+from __future__ import annotations
+
+import json
+import shutil
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+
+from support import findings
+from support.audit import AUDITED, awaited, metrics, receiving
+from support.certificates import Authority
+from support.cluster import Cluster
+from support.costs import signer
+from support.keys import Somebody, make_key, outcome, user
+from support.node import MARKER, START_SECONDS, Node, executable, new_name
+from support.operator import conclave
+from support.parameters import User, arn, described, every, get, history, new_path, parameter_policy, put, statement, tag_list, tags
+from support.release import LEVEL, previous, status
+from support.waiting import wait_for
+from test_explain import explain
+from test_watch_call import Watcher
+
+pytestmark = [pytest.mark.about("parameterstore"), pytest.mark.xdist_group("parameter operations")]
+
+
+@pytest.fixture(scope="module")
+def sink(tmp_path_factory):
+    authority = Authority(tmp_path_factory.mktemp("sink"))
+    with receiving(authority) as receiver:
+        receiver.willing.set()
+        receiver.options = ["--audit-sink", f"https://{receiver.address}/in", "--audit-ca-file", str(authority.file)]
+        yield receiver
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory, sink):
+    node = Node(tmp_path_factory.mktemp("parameters"), options=[*AUDITED, *sink.options], log_level="info")
+    try:
+        node.init()
+        yield node.start()
+    finally:
+        node.end()
+
+
+@pytest.fixture(scope="module")
+def ssm(node):
+    return node.client(service="ssm")
+
+
+def operate(node: Node, *arguments: object) -> str:
+    done = conclave(*arguments, "--data-dir", node.data)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def expiration(**delay: float) -> dict:
+    return parameter_policy("Expiration", Timestamp=(datetime.now(UTC) + timedelta(**delay)).isoformat(timespec="milliseconds"))
+
+
+def fill(node: Node) -> str:
+    """A path with parameters of every kind, each with older versions."""
+    ssm, path = node.client(service="ssm"), new_path()
+    kinds: dict[str, dict] = {
+        "plain": {}, "list": {"Type": "StringList"}, "secure": {"Type": "SecureString"}, "long" * 200: {},
+        "keyed": {"Type": "SecureString", "KeyId": make_key(node), "Tier": "Advanced", "Policies": json.dumps([expiration(days=400)])},
+    }
+    for name, members in kinds.items():
+        put(ssm, f"{path}/{name}", Tags=tag_list(team=MARKER), **members)
+        ssm.label_parameter_version(Name=f"{path}/{name}", Labels=["first"])
+        for _ in range(2):
+            put(ssm, f"{path}/{name}", Description=MARKER, **members)
+    put(ssm, f"{path}/gone")
+    ssm.delete_parameter(Name=f"{path}/gone")
+    return path
+
+
+def everything(node: Node, path: str) -> list[Any]:
+    """With the ciphertexts, which tools such as Terraform keep in their state."""
+    ssm = node.client(service="ssm")
+    found = every(ssm, "get_parameters_by_path", Path=path)
+    assert len(found) == 5
+    return [(one, history(ssm, one["Name"]), tags(ssm, one["Name"])) for one in found]
+
+
+def test_new_keys_and_a_restore_keep_every_version_and_no_file_shows_one(node, tmp_path):
+    path = fill(node)
+    expected = everything(node, path)
+    assert "destroyed the old ones" in operate(node, "operator", "rotate-keys")
+    assert everything(node, path) == expected
+    operate(node, "operator", "snapshot", "save", tmp_path / "snapshot")
+    stored = [file for file in (*node.data.rglob("*"), tmp_path / "snapshot", node.log) if file.is_file() and "audit" not in file.parts]
+    assert len(stored) > 5 and not [file for file in stored if MARKER.encode() in file.read_bytes()]
+
+    seal_key = shutil.copy(node.data / "seal.key", tmp_path / "seal.key")
+    restored = Node(tmp_path / "restored", options=["--seal-key-file", str(seal_key), *findings.WATCHED])
+    restored.secret_access_key = node.secret_access_key
+    try:
+        operate(restored, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", seal_key)
+        assert everything(restored.start(), path) == expected
+        counts = [{name: count for name, count in metrics(one).items() if name.startswith("conclave_parameters")} for one in (node, restored)]
+        assert counts[0] == counts[1] and counts[0]['conclave_parameters{tier="Advanced"}'] >= 1
+        assert restored.client(service="ssm").put_parameter(Name=f"{path}/plain", Value="v", Overwrite=True)["Version"] == 4
+    finally:
+        restored.end()
+
+
+def test_a_notification_is_a_finding_and_an_event_and_the_expiry_deletes(node, ssm, sink):
+    warned, doomed = new_path(), new_path()
+    put(ssm, doomed, Tier="Advanced", Policies=json.dumps([expiration(seconds=4)]))
+    put(ssm, warned, Tier="Advanced", Policies=json.dumps([expiration(days=1), parameter_policy("ExpirationNotification", Before="2", Unit="Days")]))
+    ssm.label_parameter_version(Name=warned, Labels=["stable"])
+    finding = findings.wait_for_finding(node, "parameter-expires-soon", arn(node, warned), confidential=True)
+    assert (finding["severity"], finding["resource"]) == ("warning", arn(node, warned))
+
+    def sees(*actions: str) -> bool:
+        caller = signer(node, user(node, "conclave:GetStatus", *actions).credentials, "conclave")
+        return warned.encode() in node.call(None, {}, by=caller, signed=[("X-Amz-Target", "Conclave.GetStatus")]).body
+
+    assert (sees("ssm:DescribeParameters"), sees("ssm:GetParameter")) == (True, False)
+    for action, name in (("NotifyParameterPolicy", warned), ("ExpireParameter", doomed)):
+        [record] = awaited(node, action)
+        assert (record["eventSource"], record["resources"][0]["ARN"]) == ("ssm.amazonaws.com", arn(node, name))
+    assert outcome(ssm.get_parameter, Name=doomed) == "ParameterNotFound"
+    assert [policy["PolicyStatus"] for policy in described(ssm, warned)["Policies"]] == ["Pending", "Finished"]
+    put(ssm, warned, Policies="[{}]")
+    ssm.delete_parameter(Name=warned)
+
+    def events(name: str) -> list[str]:
+        details = [line["detail"] for line in sink.posted if line.get("source") == "aws.ssm" and line["resources"] == [arn(node, name)]]
+        assert all(name in (detail.get("name"), detail.get("parameter-name")) for detail in details)
+        return sorted(detail.get("operation") or detail["policy-type"] for detail in details)
+
+    wait_for(lambda: len(events(warned)) >= 5 and len(events(doomed)) >= 3, 60, "the events", every=0.2)
+    assert events(warned) == ["Create", "Delete", "ExpirationNotification", "LabelParameterVersion", "Update"]
+    assert events(doomed) == ["Create", "Delete", "Expiration"]
+    wait_for(lambda: not findings.shown(node, "parameter-expires-soon"), findings.SECONDS, "the finding to end", every=0.5)
+
+
+def test_explain_knows_the_tags_and_the_key_of_a_parameter(node, ssm):
+    name, key = new_path(), make_key(node)
+    put(ssm, name, Tags=tag_list(team="blue"))
+    reader = User(node, statement("Allow", "GetParameter PutParameter", StringEquals={"ssm:resourceTag/team": "blue"}))
+    assert explain(node, reader.arn, "GetParameter", name)["decision"] == "allowed"
+    assert "has no parameter" in str(explain(node, reader.arn, "ssm:GetParameter", name + "x")["notes"])
+    put(ssm, name, Type="SecureString", KeyId=key)
+    for action, needed in (("ssm:GetParameter", "kms:Decrypt"), ("ssm:PutParameter", "kms:Encrypt")):
+        answer = explain(node, reader.arn, action, arn(node, name))
+        assert answer["decision"] != "allowed" and f"{needed} on the parameter's key, {key}" in answer["reason"]
+
+
+def test_one_cursor_tells_of_secrets_and_of_the_parameters_that_the_caller_may_read(node, ssm):
+    path, secret = new_path(), new_name()
+    reader = User(node, statement("Allow", "GetParametersByPath", arn(node, path)), statement("Deny", "GetParameter", arn(node, f"{path}/hidden")))
+    key = {"AccessKeyId": reader.variables["AWS_ACCESS_KEY_ID"], "SecretAccessKey": reader.variables["AWS_SECRET_ACCESS_KEY"]}
+    root = Watcher(node, SecretIds=[secret], ParameterPaths=[path], ParameterNames=[f"{path}-beside"])
+    limited = Watcher(node, Somebody(node, reader.arn, key), ParameterPaths=["/"])
+    with limited.begin() as connection:
+        for name in ("/hidden", "-beside", "-other", "/deep/one"):
+            put(ssm, path + name)
+        answer = connection.read_answer()
+    assert limited.take(answer) == [] and [change["Name"] for change in answer.json["ParameterChanges"]] == [f"{path}/deep/one"]
+
+    node.client().create_secret(Name=secret, SecretString="x")
+    ssm.label_parameter_version(Name=f"{path}/deep/one", Labels=["stable"])
+    ssm.delete_parameter(Name=f"{path}/hidden")
+    assert "ParameterChanges" in (answer := limited.ask()).json and limited.take(answer) == []
+    assert [change["Labels"] for change in answer.json["ParameterChanges"]] == [{"stable": 1}]
+    # A new process has forgotten the changes, and finds them in the state.
+    node.stop()
+    node.start(same_port=True)
+    answer = root.ask()
+    assert [change["Name"] for change in root.take(answer)] == [secret]
+    assert [(change["Name"].removeprefix(path), change.get("Version"), change.get("Deleted")) for change in answer.json["ParameterChanges"]] == [
+        ("-beside", 1, None), ("/deep/one", 1, None), ("/hidden", None, True)]
+    assert "ParameterChanges" not in root.ask().json
+    for members in ({"ParameterNames": [f"{path}:1"]}, {"ParameterNames": ["/aws/reference/secretsmanager/a"]}, {"ParameterPaths": ["a"]}):
+        assert root.ask(**members).code == "InvalidParameterException"
+
+
+@pytest.mark.timeout(300)
+def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path):
+    last = previous("--last") or pytest.skip("the last release is not built")
+    cluster, new, name = Cluster(tmp_path, binary=last), executable(), new_path()
+
+    def upgrade(node: Node) -> Any:
+        assert node.stop() == 0
+        node.binary = new
+        node.start(same_port=True)
+        cluster.wait_until_healthy()
+        return node.client(service="ssm")
+
+    try:
+        first, second = cluster.start(2).nodes
+        second.client().create_secret(Name="kept", SecretString="value")
+        ssm = upgrade(first)
+        assert outcome(ssm.put_parameter, Name=name, Value="v", Type="String") == "UnknownOperationException"
+        assert outcome(ssm.get_parameter, Name=name) == "ParameterNotFound" and every(ssm, "describe_parameters") == []
+        assert get(ssm, "/aws/reference/secretsmanager/kept")["Value"] == "value"
+        other = upgrade(second)
+        wait_for(lambda: all(status(new, node)["level"] == LEVEL for node in cluster.nodes), START_SECONDS, "the upgrade to end", every=0.2)
+        for writer, reader in ((ssm, other), (other, ssm)):
+            assert put(writer, name, Type="SecureString") == get(reader, name)["Value"]
+    finally:
+        cluster.end()
