@@ -29,14 +29,14 @@ def create(node: Node, side: str, names: list[str]) -> None:
 
 def read(node: Node, side: str, name: str) -> bytes:
     if side == SECRET:
-        return node.sign("GetSecretValue", {"SecretId": name}).render()
-    return ByHand(node).sign("GetParameter", {"Name": name, "WithDecryption": True}).render()
+        return bytes(node.sign("GetSecretValue", {"SecretId": name}).render())
+    return bytes(ByHand(node).sign("GetParameter", {"Name": name, "WithDecryption": True}).render())
 
 
 def write(node: Node, side: str, name: str, text: str) -> bytes:
     if side == SECRET:
-        return node.sign("PutSecretValue", {"SecretId": name, "ClientRequestToken": str(uuid.uuid4()), "SecretString": text}).render()
-    return ByHand(node).sign("PutParameter", {"Name": name, "Type": side, "Value": text, "Overwrite": True}).render()
+        return bytes(node.sign("PutSecretValue", {"SecretId": name, "ClientRequestToken": str(uuid.uuid4()), "SecretString": text}).render())
+    return bytes(ByHand(node).sign("PutParameter", {"Name": name, "Type": side, "Value": text, "Overwrite": True}).render())
 
 
 def measure_parameters(table: Table, place: Path, loops: int, rounds: int, seconds: int) -> None:

@@ -1,0 +1,114 @@
+"""Parameters, and people who want to use them."""
+from __future__ import annotations
+
+import json
+import uuid
+from dataclasses import dataclass
+from typing import Any
+
+from support.identities import as_somebody
+from support.node import Node, new_name, new_value, with_options
+from support.signing import SignedRequest
+from support.wire import Connection
+
+
+def new_path() -> str:
+    """Of two levels, and no other test uses it."""
+    return new_name("/clients/")
+
+
+def new_level() -> str:
+    """A name of one level, without the slash."""
+    return "p" + uuid.uuid4().hex
+
+
+def arn(node: Node, name: str) -> str:
+    return f"arn:aws:ssm:{node.region}:{node.account}:parameter/{name.removeprefix('/')}"
+
+
+def put(ssm: Any, name: str, **members: Any) -> str:
+    """Writes a new value, as a String unless `Type` says otherwise, and returns it."""
+    members = {"Type": "String", "Value": new_value(), "Overwrite": "Tags" not in members, **members}
+    ssm.put_parameter(Name=name, **members)
+    return members["Value"]
+
+
+def get(ssm: Any, name: str) -> dict:
+    return ssm.get_parameter(Name=name, WithDecryption=True)["Parameter"]
+
+
+def every(ssm: Any, operation: str, **members: Any) -> list[dict]:
+    """The `Parameters` of all pages."""
+    return [one for page in ssm.get_paginator(operation).paginate(**members) for one in page["Parameters"]]
+
+
+def history(ssm: Any, name: str) -> list[dict]:
+    return every(ssm, "get_parameter_history", Name=name, WithDecryption=True)
+
+
+def where(key: str, *values: str, option: str | None = None) -> dict:
+    """One of `ParameterFilters`."""
+    return {"Key": key, **({"Values": list(values)} if values else {}), **({"Option": option} if option else {})}
+
+
+def described(ssm: Any, name: str) -> dict:
+    [found] = every(ssm, "describe_parameters", ParameterFilters=[where("Name", name, option="Equals")])
+    return found
+
+
+def tags(ssm: Any, name: str) -> dict[str, str]:
+    return {tag["Key"]: tag["Value"] for tag in ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=name)["TagList"]}
+
+
+def tag_list(**pairs: str) -> list[dict]:
+    return [{"Key": key, "Value": value} for key, value in pairs.items()]
+
+
+def parameter_policy(kind: str, **attributes: str) -> dict:
+    return {"Type": kind, "Version": "1.0", "Attributes": attributes}
+
+
+def statement(effect: str, actions: str, resource: str = "*", **condition: dict) -> dict:
+    """`actions`: with blanks between them; of Parameter Store unless they name a service."""
+    named = [action if ":" in action else f"ssm:{action}" for action in actions.split()]
+    return {"Effect": effect, "Action": named, "Resource": resource, **({"Condition": condition} if condition else {})}
+
+
+class User:
+    """A new one, with these statements as its policy."""
+
+    def __init__(self, node: Node, *statements: dict) -> None:
+        iam, name = node.client(service="iam"), new_name("user")
+        self.arn = iam.create_user(UserName=name)["User"]["Arn"]
+        iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+        key = iam.create_access_key(UserName=name)["AccessKey"]
+        self.ssm = as_somebody(node, key, "ssm")
+        self.variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+
+
+@dataclass
+class ByHand:
+    """A node's Parameter Store, for requests that no SDK makes or reads."""
+
+    node: Node
+
+    def sign(self, operation: str, members: Any) -> SignedRequest:
+        signer = with_options(self.node.signer, service="ssm")
+        return self.node.sign(None, members, by=signer, signed=[("X-Amz-Target", f"AmazonSSM.{operation}")])
+
+    def connect(self, *, timeout: float = 20) -> Connection:
+        return self.node.connect(timeout=timeout)
+
+    def call(self, operation: str, **members: Any) -> Any:
+        """The JSON of the answer, also of an error."""
+        return self.node.send(self.sign(operation, members).render()).json
+
+    def put_all(self, names: list[str], **members: Any) -> None:
+        """Much faster than an SDK."""
+        with self.connect() as connection:
+            for start in range(0, len(names), 50):
+                chunk = [{"Name": name, "Type": "String", "Value": "v", **members} for name in names[start:start + 50]]
+                connection.send(b"".join(self.sign("PutParameter", one).render() for one in chunk))
+                for _ in chunk:
+                    answer = connection.read_answer()
+                    assert answer.status == 200, answer
