@@ -90,8 +90,7 @@ extension FailoverClient {
         var token: String?
         repeat {
             let page = try await page(of: "GetParametersByPath", ParameterEntry.service) { json in
-                // A policy names the path without its last slash.
-                json.member("Path", path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path)
+                json.member("Path", path)
                 json.member("Recursive", true)
                 json.member("WithDecryption", true)
                 json.member("NextToken", ifAny: token)
