@@ -69,8 +69,12 @@ struct ReleaseKeeper: LeaderTask {
 
     private func digest(of step: ChartPlan.Step) throws -> String {
         var hasher = SHA256Hasher()
-        hasher.update(JSONText.bytes([[node.store.keyring.clusterID]] + step.commands).span.bytes)
-        for file in step.files ?? [] { hasher.update(try PrivateFile.read(file).bytes) }
+        let commands = JSONText.bytes([[node.store.keyring.clusterID]] + step.commands)
+        hasher.update(commands.span.bytes)
+        for file in step.files ?? [] {
+            let content = try PrivateFile.read(file)
+            hasher.update(content.bytes)
+        }
         return hasher.finalize().hex
     }
 
