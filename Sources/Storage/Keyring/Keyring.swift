@@ -16,6 +16,8 @@ package final class Keyring: Sendable {
     package let clusterID: String
 
     private let live: PerThread<KeySet>
+    /// Set once every thread has the keys, so that a node reports no term that one of its threads lacks.
+    private let liveTerms: Mutex<ClosedRange<UInt32>>
     /// Held while the file is written. Those who only use keys do not wait for it.
     private let changing = Mutex(())
     private let termInUse = Atomic<UInt32>(0)
@@ -91,6 +93,7 @@ package final class Keyring: Sendable {
     private init(_ keys: KeySet) {
         clusterID = keys.file.clusterID
         live = PerThread(keys)
+        liveTerms = Mutex(keys.terms)
     }
 
     /// The keys as they are now, whatever becomes of this keyring.
@@ -110,6 +113,7 @@ package final class Keyring: Sendable {
             let changed = try KeySet(file, root: root)
             try PrivateFile.write(file.encode().span.bytes, to: path)
             live.forEach { $0 = changed }
+            liveTerms.withLock { $0 = changed.terms }
         }
     }
 
@@ -121,7 +125,7 @@ package final class Keyring: Sendable {
     /// The term whose keys encrypt what is new.
     package var currentTerm: UInt32 { current.term }
     /// From the oldest term whose keys are here to the newest.
-    package var terms: ClosedRange<UInt32> { keys.terms }
+    package var terms: ClosedRange<UInt32> { liveTerms.withLock { $0 } }
 
     var keys: KeySet { live.withOwn { $0 } }
     /// The wrapped keys and their names. Take both from ``keys`` where it must fit ``root``.
