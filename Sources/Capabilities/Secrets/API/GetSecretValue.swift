@@ -22,8 +22,6 @@ package enum GetSecretValue: ReadOperation, SecretNaming {
                 id: members.optional("VersionId", Shapes.versionID).map { VersionID($0) },
                 label: members.optional("VersionStage", Shapes.versionStage).map { StagingLabel($0) })
         }
-
-        init(secretID: String, _ selector: VersionSelector) { (self.secretID, self.selector) = (secretID, selector) }
     }
 
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.selector.condition(key) }

@@ -15,8 +15,7 @@ extension Call {
         let address = SecretAddress(key: SecretKey(account: arn.account, name: arn.name), suffix: arn.suffix)
         let resource = Resource.secret(.here(address), id: arn.description, facts: services.identities.facts(of: secret.protection))
         func mayRead(_ selector: VersionSelector) throws(APIError) -> Bool {
-            let input = GetSecretValue.Input(secretID: arn.description, selector)
-            return try AccessCheck(self, rights, on: resource) { GetSecretValue.condition($0, of: input) }.verdict(on: .getSecretValue).isAllowed
+            try AccessCheck(self, rights, on: resource) { selector.condition($0) }.isAllowed(.getSecretValue)
         }
         guard !secret.versions.isEmpty else {
             guard mayUseDefaultKey(of: secret) else { return nil }

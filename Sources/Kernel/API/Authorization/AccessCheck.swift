@@ -4,14 +4,6 @@ package import Policies
 
 /// A caller before the policies, with something that it wants to do something to.
 package struct AccessCheck {
-    package struct Verdict {
-        package let isAllowed: Bool
-        /// Whether it holds for every call of the caller that asks the same, as long as nobody changes who may do what.
-        package let isLasting: Bool
-
-        package init(isAllowed: Bool, isLasting: Bool) { (self.isAllowed, self.isLasting) = (isAllowed, isLasting) }
-    }
-
     private let resource: Resource
     private let facts: RequestFacts<Call>
     private let name: ResourceName
@@ -67,21 +59,10 @@ package struct AccessCheck {
         return "\(arn[..<pathStart])\(path ?? String(arn[pathStart..<nameStart]))\(name ?? String(arn[nameStart...]))"
     }
 
-    func isAllowed(_ action: Action) throws(APIError) -> Bool { isLockoutExemption(action) ? true : try decide(action).isAllowed }
+    package func isAllowed(_ action: Action) throws(APIError) -> Bool { isLockoutExemption(action) ? true : try decide(action).isAllowed }
 
     /// Whether a statement denies it, whatever others allow.
     package func isDenied(_ action: Action) throws(APIError) -> Bool { try decide(action).isForbidden }
-
-    /// What the policies say, for somebody who wants to remember it.
-    package func verdict(on action: Action) throws(APIError) -> Verdict {
-        if let ownDecision { return Verdict(isAllowed: try ownDecision(action).isAllowed, isLasting: false) }
-        var isLasting = true
-        let decision = decide(action) { key in
-            if !key.isSameForAllCalls { isLasting = false }
-            return facts.value(key)
-        }
-        return Verdict(isAllowed: decision.isAllowed, isLasting: isLasting)
-    }
 
     /// AWS's sentence for a caller who may not; nil for one who may.
     package func refusal(of action: Action) throws(APIError) -> String? {
@@ -97,12 +78,8 @@ package struct AccessCheck {
 
     private func decide(_ action: Action) throws(APIError) -> Decision {
         if let ownDecision { return try ownDecision(action) }
-        return decide(action, context: facts.value)
-    }
-
-    private func decide(_ action: Action, context: RequestContext) -> Decision {
-        facts.rights.policies.decide(
-            AccessRequest(caller: facts.rights.caller, action: action, resource: name), resourcePolicy: policy, context: context)
+        return facts.rights.policies.decide(
+            AccessRequest(caller: facts.rights.caller, action: action, resource: name), resourcePolicy: policy, context: facts.value)
     }
 
     private func isLockoutExemption(_ action: Action) -> Bool {

@@ -56,7 +56,9 @@ package final class CallerRightsCache: Sendable {
         let id = ObjectIdentifier(principal)
         let appliedIndex = min(account.appliedIndex, lender?.appliedIndex ?? .max)
         if let same = known.value(for: id, where: { $0.rights.basis == account.basis && $0.rights.lenderBasis == lender?.basis }) {
-            if same.appliedIndex < appliedIndex { known.insert(Known(principal: principal, rights: same.rights, appliedIndex: appliedIndex), for: id) }
+            if same.appliedIndex < appliedIndex {
+                known.insert(Known(principal: principal, rights: same.rights, appliedIndex: appliedIndex), for: id)
+            }
             return same.rights
         }
         guard !account.identities.isDisabled else { return nil }

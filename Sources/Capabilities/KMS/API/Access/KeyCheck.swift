@@ -22,9 +22,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
         package let decision: Decision
         /// The one that allows what no policy does.
         package var grant: KeyGrant?
-        /// See ``AccessCheck/Verdict/isLasting``.
-        package let isLasting: Bool
-        /// Whether it lasts, and holds for any other encryption context, too.
+        /// Whether it holds for every call of the caller, with any encryption context, as long as nobody changes who may do what.
         package var isGeneral = false
 
         package var isAllowed: Bool { decision.isAllowed }
@@ -43,13 +41,13 @@ package struct KeyCheck<Origin: RequestOrigin> {
 
     package func decide(_ action: Action) throws(APIError) -> Verdict {
         guard facts.rights.basis.account == key.id.account || action.crossesAccounts else {
-            return Verdict(decision: .implicitlyDenied(lacking: .resource), isLasting: true)
+            return Verdict(decision: .implicitlyDenied(lacking: .resource))
         }
         let verdict = try decide(action, on: key.name, by: key.policy)
         guard case .implicitlyDenied = verdict.decision else { return verdict }
         let granted = try firstGrant(covering: action) { grant, policy throws(APIError) -> Verdict? in
             let granted = try decide(action, by: policy, of: grant.issuer)
-            return granted.isAllowed ? Verdict(decision: granted.decision, grant: grant, isLasting: verdict.isLasting && granted.isLasting) : nil
+            return granted.isAllowed ? Verdict(decision: granted.decision, grant: grant) : nil
         }
         return granted ?? verdict
     }
@@ -110,7 +108,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
             }
         }
         if let failure { throw failure }
-        return Verdict(decision: decision, isLasting: isLasting, isGeneral: isLasting && !asksForContext)
+        return Verdict(decision: decision, isGeneral: isLasting && !asksForContext)
     }
 
     package func value(_ asked: ConditionKey) throws(APIError) -> ContextValue? {

@@ -67,7 +67,8 @@ extension StateStore {
             return .failure(selector.id.map { .versionNotFound($0) } ?? .labelNotFound(selector.label ?? .current))
         }
         if let label = selector.label, !version.labels.contains(label) { return .failure(.labelNotOnVersion) }
-        guard let bytes = try table.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn), let value = try? ValueRow.value(decoding: bytes)
+        guard let bytes = try table.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn),
+            let value = try? ValueRow.value(decoding: bytes)
         else { throw StoreError.corrupted(table: table.name) }
         return .success(
             StoredValue(
