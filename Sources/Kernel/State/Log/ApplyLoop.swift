@@ -94,6 +94,8 @@ struct ApplyLoop: ~Copyable {
             if entry.index % Applier.hashInterval == 0 { owner.tellHash(try stateMachine.stateHash(in: open), at: entry.index) }
             transaction = consume open
         } catch let error as LMDBError {
+            // Its keys may be forgotten before it is opened again, and it must still get an outcome of its own.
+            uncommitted[uncommitted.count - 1].content = entry.content
             (outcome, isUncommitted) = try recover(from: error)
         }
         guard isUncommitted else { return }
