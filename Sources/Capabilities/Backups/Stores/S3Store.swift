@@ -65,9 +65,12 @@ final class S3Store: SnapshotStore {
         try await folder.download(name) { part, total in
             let range = offset..<offset + part.count
             offset = range.upperBound
-            guard total == byteCount, offset <= byteCount,
-                try await blocking({ SHA256.hash(try file.read(range).span.bytes) == SHA256.hash(part.bytes) })
-            else { throw Differs() }
+            guard total == byteCount, offset <= byteCount else { throw Differs() }
+            let isSame = try await blocking {
+                let saved = try file.read(range)
+                return SHA256.hash(saved.span.bytes) == SHA256.hash(part.bytes)
+            }
+            guard isSame else { throw Differs() }
         }
     }
 
