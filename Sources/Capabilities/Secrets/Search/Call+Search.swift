@@ -51,7 +51,7 @@ private struct Search: Sendable {
             let facts = call.services.identities.facts(of: secret)
             let address = SecretAddress(key: SecretKey(account: secret.arn.account, name: secret.arn.name), suffix: secret.arn.suffix)
             let check = try AccessCheck(call, rights, on: .secret(.here(address), id: facts.arn, facts: facts)) { _ in nil }
-            return try check.verdict(on: Self.action).isAllowed
+            return try check.isAllowed(Self.action)
         }
     }
 }
