@@ -128,7 +128,7 @@ def test_the_executable_knows_the_commands_and_settings(name: str) -> None:
         # Without a data directory or a plan, each stops after it has parsed its arguments. Status 64 is for those that it cannot parse.
         done = subprocess.run([executable(), *command], capture_output=True, text=True, env=plain_environment())
         assert done.returncode == 1, (command, done.stderr)
-    flags = subprocess.run([executable(), "serve", "--help"], capture_output=True, text=True, check=True).stdout.split()
+    flags = subprocess.run([executable(), "serve", "--help"], capture_output=True, text=True, check=True).stdout.replace(",", " ").split()
     for variable in set(variables(first[2])) - {"POD_NAME", "CONCLAVE_KUBERNETES"}:
         assert "--" + variable.removeprefix("CONCLAVE_").lower().replace("_", "-") in flags
 

@@ -69,7 +69,7 @@ def sync(release: Release, values: dict) -> None:
 def wait_until_only_the_kms_opens(release: Release) -> None:
     for pod in release.pods():
         def kinds(pod: str = pod) -> list[str]:
-            return [seal["kind"] for seal in release.ask("operator seal list", pod).get("seals", [])]
+            return [seal["kind"] for seal in release.ask("operator seal list", pod)]
 
         wait_for(lambda: kinds() == ["kms"], 60, f"the seals of {pod}", every=1)
 

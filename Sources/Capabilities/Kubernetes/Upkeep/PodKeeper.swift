@@ -22,17 +22,21 @@ struct PodKeeper: Sendable {
                     loaded = current
                     kill(getpid(), SIGHUP)
                 }
-                await failures.attempt("seal of node \(node.member.node.id)", dropFileSeal)
+                await failures.attempt("seal of node \(node.member.node.id)") { try await node.dropFileSeal(by: plan) }
             }
         }
     }
 
     private static var certificate: String? { Variables.text(Variables.name(of: "tls-certificate-file")).flatMap { try? TextFile.readPEM($0) } }
+}
+
+extension NodeContext {
+    func sealNames() throws -> [String] { try SealedKeyring(path: directory.keyringFile).labels.map(\.name) }
 
     /// `seal remove` refuses unless another seal opens the node at that moment.
-    private func dropFileSeal() async throws {
+    func dropFileSeal(by plan: ChartPlan) async throws {
         guard let shared = plan.steps.compactMap(\.seal).first else { return }
-        guard Set(try node.sealNames()).isSuperset(of: [shared, SealLabel.first.name]) else { return }
+        guard Set(try sealNames()).isSuperset(of: [shared, SealLabel.first.name]) else { return }
         try await OwnCommand.run(["operator", "seal", "remove", SealLabel.first.name])
     }
 }

@@ -63,6 +63,8 @@ struct ReleaseKeeper: LeaderTask {
                 try await OwnCommand.run(try command.map { $0 == ChartPlan.Step.issuerArgument ? try kubernetes.issuer() : $0 })
             }
         }
+        // Before the next step schedules a snapshot, which that seal would open. If it fails, the ``PodKeeper`` retries and reports.
+        if step.seal != nil { try? await node.dropFileSeal(by: plan) }
         node.logger.notice("applied the chart's values", metadata: ["part": "\(step.name)"])
         try await changeRecord { $0.noting(step: step.name, digest: digest) }
     }
@@ -81,8 +83,4 @@ struct ReleaseKeeper: LeaderTask {
     private func changeRecord(_ patch: (ReleaseRecord) -> ReleaseRecord?) async throws {
         while let change = patch(try await kubernetes.record()), try await !kubernetes.change(change) {}
     }
-}
-
-extension NodeContext {
-    func sealNames() throws -> [String] { try SealedKeyring(path: directory.keyringFile).labels.map(\.name) }
 }

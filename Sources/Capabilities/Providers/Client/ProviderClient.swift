@@ -36,7 +36,9 @@ struct ProviderClient: Sendable {
     /// POST with a form, and GET without.
     func send(to text: String, authorization: String?, form: [(name: String, value: String)]?) async throws(ProviderFailure) -> ProviderAnswer {
         let url = try rule.admit(text)
-        var headers = [(name: "host", value: url.endpoint.hostHeader), ("accept", "application/json"), ("user-agent", "conclave")]
+        // Kubernetes answers 406 unless the type of a key set is accepted (RFC 7517, section 8.5).
+        let types = "application/json, application/jwk-set+json"
+        var headers = [(name: "host", value: url.endpoint.hostHeader), ("accept", types), ("user-agent", "conclave")]
         if let authorization {
             // An access token is the provider's text.
             guard authorization.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
