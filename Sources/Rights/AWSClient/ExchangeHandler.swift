@@ -68,6 +68,8 @@ final class ExchangeHandler: ChannelDuplexHandler {
         guard case .asking(let answer, let deadline) = state else { return end(context, ChannelError.operationUnsupported) }
         deadline.cancel()
         state = .idle
+        // Before the caller goes on, who would send its next request here. The server may wait for this side to close first.
+        if !response.head.isKeepAlive { end(context, ChannelError.eof) }
         let (status, headers) = (Int(response.head.status.code), response.head.headers)
         answer.succeed(
             ClusterAnswer(
