@@ -160,7 +160,7 @@ def test_a_parameters_records_name_its_versions_and_never_a_value(node):
     arn = f"arn:aws:ssm:{node.region}:{ACCOUNT}:parameter{name}"
     assert [[one["ARN"] for one in record["resources"]] for record in found] == [[arn], [arn, key], [arn], [arn], [arn], [arn, key], [arn]]
     data = [record.get("additionalEventData", {}) for record in found]
-    assert [one.get("versionsWritten") for one in data[:3]] == [["1"], ["2"], ["1"]]
+    assert [record["responseElements"] for record in found[:3]] == [{"version": 1}, {"version": 2}, {"version": 1}]
     # Without decryption nobody has seen the value.
     assert [one.get("versionsRead") for one in data[3:6]] == [["1"], None, ["1", "2"]]
     assert (found[0]["requestParameters"], data[0]["tag"]) == ({"name": name, "type": "String"}, "team=blue")

@@ -27,10 +27,14 @@ pytestmark = [pytest.mark.about("parameterstore"), pytest.mark.xdist_group("para
 
 @pytest.fixture(scope="module")
 def sink(tmp_path_factory):
-    authority = Authority(tmp_path_factory.mktemp("sink"))
+    folder = tmp_path_factory.mktemp("sink")
+    authority = Authority(folder)
+    (folder / "header").write_text("Bearer word\n")
     with receiving(authority) as receiver:
         receiver.willing.set()
-        receiver.options = ["--audit-sink", f"https://{receiver.address}/in", "--audit-ca-file", str(authority.file)]
+        receiver.options = [
+            "--audit-sink", f"https://{receiver.address}/in", "--audit-sink-authorization-file", str(folder / "header"),
+            "--audit-ca-file", str(authority.file)]
         yield receiver
 
 
@@ -122,6 +126,7 @@ def test_a_notification_is_a_finding_and_an_event_and_the_expiry_deletes(node, s
     for action, name in (("NotifyParameterPolicy", warned), ("ExpireParameter", doomed)):
         [record] = awaited(node, action)
         assert (record["eventSource"], record["resources"][0]["ARN"]) == ("ssm.amazonaws.com", arn(node, name))
+        assert set(record["additionalEventData"]) == {"policy", "policyType", "type"}
     assert outcome(ssm.get_parameter, Name=doomed) == "ParameterNotFound"
     assert [policy["PolicyStatus"] for policy in described(ssm, warned)["Policies"]] == ["Pending", "Finished"]
     put(ssm, warned, Policies="[{}]")

@@ -184,7 +184,7 @@ class Largest:
             "ssm.Value": lambda: "\U0001f511" * 8_192,
             "ssm.Tags": parameter_tags,
             "ssm.Labels": lambda: [text(100, "[a-z0-9]+") for _ in range(10)],
-            "ssm.AllowedPattern": lambda: "(?:" + "a|" * 509 + ".)*",
+            "ssm.AllowedPattern": lambda: "(?:." + "|a" * 509 + ")*",
             "ssm.Policies": lambda: json.dumps([REMINDER] * 10).ljust(4_096),
             "kms.Policy": lambda: padded(policy(*[let(ACCOUNT, "kms:*")] * 100), 32_768),
             "kms.PolicyName": lambda: "default",

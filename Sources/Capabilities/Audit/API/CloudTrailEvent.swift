@@ -124,6 +124,9 @@ package struct CloudTrailEvent: Sendable {
                 if name == "AssumeRoleWithWebIdentity" { writeWebIdentity(to: &$0) }
             }
         }
+        if fields[.service] == "ssm", let version = fields[.versionWritten].flatMap({ Int64($0) }) {
+            return json.object { $0.member("version", version) }
+        }
         guard kind == .write, fields.has(.secret) else { return json.null() }
         json.object {
             $0.member("arn", ifAny: fields[.resource])
@@ -146,7 +149,7 @@ package struct CloudTrailEvent: Sendable {
             json.name(name)
             json.string(value)
         }
-        if kind == .act, fields[.service] != "kms" { json.member("SecretId", ifAny: fields[.resource]) }
+        if kind == .act, fields[.service] != "kms", fields[.service] != "ssm" { json.member("SecretId", ifAny: fields[.resource]) }
         if fields.has(.versionRead) { json.array("versionsRead", fields.all(.versionRead)) { $0.string($1) } }
         if fields.has(.key) { json.array("keysUsed", fields.all(.key)) { $0.string($1) } }
     }
