@@ -41,6 +41,13 @@ def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 
 @pytest.fixture
+def at_leisure(store: Store) -> None:
+    """For the rarer cases."""
+    if not isinstance(store, SeaweedFS) and not os.environ.get("CONCLAVE_LONG"):
+        pytest.skip("./Tests/run --long has it, and so has --real")
+
+
+@pytest.fixture
 def gate(store: Store) -> Iterator[Gate]:
     made = Gate(store)
     yield made
@@ -52,6 +59,18 @@ def snapshot(*arguments: object, **environment: str) -> Any:
     done = conclave("operator", "snapshot", *arguments, "--format", "json", **environment)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
+
+
+def call_many(node: Node, operation: str, count: int, members: Callable[[int], dict]) -> None:
+    def call(numbers: range) -> None:
+        with node.connect(timeout=120) as connection:
+            for start in range(0, len(numbers), 16):
+                requests = [node.sign(operation, members(number)).render() for number in numbers[start:start + 16]]
+                connection.send(b"".join(requests))
+                assert all(connection.read_answer().status == 200 for _ in requests)
+
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(call, (range(start, count, 16) for start in range(16))))
 
 
 def on(operation: str, weather: Weather) -> Weather:
@@ -228,6 +247,7 @@ def test_a_failed_save_costs_no_snapshot_and_leaves_nothing(saver: Saver, weathe
     assert saver.names() == saver.listed() == before and not saver.store.uploads(saver.bucket)
 
 
+@pytest.mark.usefixtures("at_leisure")
 def test_an_altered_object_that_the_store_keeps_is_deleted_later(saver: Saver) -> None:
     before = saver.names()
     reason = saver.fail(lambda request: error(403, "AccessDenied") if request.operation == "DeleteObject" else alter_downloads(request))
@@ -248,6 +268,7 @@ def test_a_refused_key_is_a_finding_until_the_file_is_right(saver: Saver) -> Non
     wait_for_no_finding(saver.node, "backup-failing")
 
 
+@pytest.mark.usefixtures("at_leisure")
 def test_hiccups_are_retried(saver: Saver) -> None:
     met = set()
 
@@ -289,6 +310,7 @@ def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -
     saver.store.client.abort_multipart_upload(Bucket=saver.bucket, Key=foreign, UploadId=upload["UploadId"])
 
 
+@pytest.mark.usefixtures("at_leisure")
 def test_a_store_that_deletes_nothing_is_a_finding(saver: Saver) -> None:
     while len(saver.names()) <= KEPT:
         saver.save(on("DeleteObject", lambda _: error(403, "AccessDenied")))
@@ -298,6 +320,7 @@ def test_a_store_that_deletes_nothing_is_a_finding(saver: Saver) -> None:
     assert len(saver.names()) == KEPT
 
 
+@pytest.mark.usefixtures("at_leisure")
 def test_a_download_that_fails_leaves_nothing(saver: Saver, tmp_path: Path) -> None:
     def cut(request: Request) -> Reply | None:
         return None if request.headers.get("range", "").startswith(f"bytes={PART_BYTES}-") else request.forward()
@@ -310,7 +333,7 @@ def test_a_download_that_fails_leaves_nothing(saver: Saver, tmp_path: Path) -> N
     assert f"'{saver.url}/{saver.names()[-1]}' cannot be restored" in refusal(drill(saver.node))
 
 
-@LONG
+@pytest.mark.usefixtures("at_leisure")
 def test_a_store_that_hangs_holds_up_neither_clients_nor_a_stop(saver: Saver) -> None:
     before, is_asked, is_over = saver.names(), threading.Event(), threading.Event()
 
@@ -414,11 +437,10 @@ def test_the_archive_gets_every_record_also_those_of_an_outage_and_of_the_last_m
     assert MARKER not in json.dumps(events)
 
 
-@LONG
+@pytest.mark.usefixtures("at_leisure")
 def test_an_archive_that_takes_nothing_is_a_finding_and_a_backlog_goes_in_batches(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
     node, bucket = make_node(options=WATCHED).start(), "created-later"
-    for _ in range(12_000):
-        node.call("GetRandomPassword", {})
+    call_many(node, "GetRandomPassword", 12_000, lambda _: {})
     node.stop()
     options = ["--audit-archive-url", f"s3://{bucket}", *gate.flags]
     gate.weather = lambda _: error(404, "NoSuchBucket")
@@ -450,15 +472,20 @@ def flags(seaweed: SeaweedFS) -> list[str]:
 
 
 @pytest.mark.real
+def test_a_list_of_several_pages(seaweed: SeaweedFS) -> None:
+    bucket = seaweed.new_bucket()
+    names = [f"conclave-ffffffff-1-20200101T00{number // 60:02}{number % 60:02}Z.snapshot" for number in range(1_010)]
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda name: seaweed.client.put_object(Bucket=bucket, Key=name), names))
+    assert [entry["file"] for entry in snapshot("list", f"s3://{bucket}", *flags(seaweed))["snapshots"]] == names[::-1]
+
+
+@pytest.mark.real
 def test_the_next_leader_goes_on_and_a_store_that_ends_is_a_finding(seaweed: SeaweedFS, tmp_path: Path) -> None:
     bucket = seaweed.new_bucket()
-    old = [f"conclave-ffffffff-1-20200101T00{number // 60:02}{number % 60:02}Z.snapshot" for number in range(1_100)]
-    for name in old:
-        seaweed.client.put_object(Bucket=bucket, Key=name, Body=b"x")
-    assert [entry["file"] for entry in snapshot("list", f"s3://{bucket}", *flags(seaweed))["snapshots"]] == old[::-1]
 
     def own() -> list[str]:
-        return sorted(set(seaweed.keys(bucket)) - set(old))
+        return seaweed.keys(bucket)
 
     cluster = Cluster(tmp_path, options=[*WATCHED, "--snapshot-url", f"s3://{bucket}", *flags(seaweed)])
     try:
@@ -472,28 +499,11 @@ def test_the_next_leader_goes_on_and_a_store_that_ends_is_a_finding(seaweed: Sea
         schedule(others[0], "--every", "1d")
         for node in others:
             assert json.loads(wait_for(lambda node=node: drill(node).stdout, 30, "a drill", every=0.5))["secrets"] == 1
-        assert not seaweed.uploads(bucket) and set(old) < set(seaweed.keys(bucket))
+        assert not seaweed.uploads(bucket)
         seaweed.process.kill()
         assert "Connection refused" in wait_for_finding(others[0], "backup-missing", seen_by=others)["text"]
     finally:
         cluster.end()
-
-
-def fill(node: Node, count: int) -> None:
-    """With values of 256 bytes."""
-    def request(number: int) -> bytes:
-        members = {"Name": f"many/{number:07}", "ClientRequestToken": new_token(), "SecretString": f"{number:0256}"}
-        return node.sign("CreateSecret", members).render()
-
-    def create(numbers: range) -> None:
-        with node.connect(timeout=120) as connection:
-            for start in range(0, len(numbers), 8):
-                requests = [request(number) for number in numbers[start:start + 8]]
-                connection.send(b"".join(requests))
-                assert all(connection.read_answer().status == 200 for _ in requests)
-
-    with ThreadPoolExecutor(32) as pool:
-        list(pool.map(create, (range(start, count, 32) for start in range(32))))
 
 
 @LONG
@@ -503,7 +513,8 @@ def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Nod
     """CONCLAVE_LONG_SECRETS gives another number."""
     count, bucket = int(os.environ.get("CONCLAVE_LONG_SECRETS", 1_000_000)), seaweed.new_bucket()
     node = make_node(log_level="info", options=["--audit", "false", "--snapshot-url", f"s3://{bucket}", *flags(seaweed)])
-    fill(node.start(), count)
+    node.start()
+    call_many(node, "CreateSecret", count, lambda n: {"Name": f"many/{n:07}", "ClientRequestToken": new_token(), "SecretString": f"{n:0256}"})
     node.stop()
     before = node.start().memory()
     schedule(node, "--every", "1d")
