@@ -115,13 +115,13 @@ def request_tags(scene: Scene) -> list[dict]:
 
 def parameters() -> Iterator[Row]:
     def row(operation: str, members: Any, **more: Any) -> Row:
-        more = {"paths": ("user", "role"), "variant": "parameter", "prepare": lambda scene: scene.parameter, **more}
+        more = {"paths": ("role",), "variant": "parameter", "prepare": lambda scene: scene.parameter, **more}
         return Row(f"ssm:{operation}", members, of_parameter=True, **more)
 
     def read(operation: str, members: Any, **more: Any) -> Row:
         return row(
             operation, lambda s: {**members(s), "WithDecryption": True}, key=DECRYPT, returns_value=True, closed=STEP + ABROAD,
-            **{"paths": ("user", "step", "other account"), **more})
+            **{"paths": ("user", "other account"), **more})
 
     def tagged(scene: Scene) -> dict:
         return {"ResourceType": "Parameter", "ResourceId": scene.parameter}

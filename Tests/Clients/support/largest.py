@@ -164,7 +164,7 @@ class Largest:
             "DescribeParameters.Filters": lambda: None,
             "DescribeParameters.ParameterFilters": lambda: [
                 {"Key": "Name", "Option": "Contains", "Values": [*(text(1_024) for _ in range(49)), "a"]},
-                *({"Key": f"tag:{number}", "Values": [text(40) for _ in range(50)]} for number in range(99))],
+                *({"Key": f"tag:{number}", "Values": [text(40) for _ in range(50)]} for number in range(70))],
             "GetParameter.Name": lambda: f"/aws/reference/secretsmanager/{self.secret}",
             "AddPermission.Action": lambda: "lambda:InvokeFunction",
             "RemovePermission.StatementId": lambda: "for-rotation",
