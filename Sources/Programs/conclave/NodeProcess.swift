@@ -266,6 +266,8 @@ struct NodeProcess {
         unlink(directory.addressFile)
         let isClosing = process.stopCause == .closed
         if !isClosing { await member.handOver() }
+        // A shutdown closes idle connections, perhaps just as a client sends. A pod has left its Service by now, so its clients can move on first.
+        if process.stopCause == .signal, (try? ChartPlan.given()) != nil { await server.retireConnections(idleGrace: .seconds(3)) }
         await server.shutdown(grace: isClosing ? .zero : .seconds(Int64(settings.shutdownGraceSeconds)))
     }
 
