@@ -18,9 +18,11 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
         if let value = used.withOwn({ $0[key] }), isValid(value) { return value }
         // Under the shared lock, so that no thread keeps an entry that was removed meanwhile.
         return shared.withLock { shared in
-            guard let value = shared[key], isValid(value) else { return nil }
-            used.withOwn { $0[key] = value }
-            return value
+            guard let place = shared.index(forKey: key), isValid(shared[place].value) else { return nil }
+            // The stored key, not the caller's: a key may be a whole policy, and each thread would keep its own copy.
+            let entry = shared[place]
+            used.withOwn { $0[entry.key] = entry.value }
+            return entry.value
         }
     }
 

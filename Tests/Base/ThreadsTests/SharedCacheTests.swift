@@ -35,6 +35,19 @@ struct SharedCacheTests {
         #expect(cache.value(for: "c") == nil && cache.values == [9])
     }
 
+    @Test func `threads share the memory of a key`() {
+        final class Key: Hashable, Sendable {
+            static func == (a: Key, b: Key) -> Bool { true }
+            func hash(into hasher: inout Hasher) {}
+        }
+        let (cache, first) = (SharedCache<Key, Int>(countMax: 8), Key())
+        cache.insert(1, for: first)
+        onAnotherThread { _ = cache.value(for: Key()) }
+        var held: Set<ObjectIdentifier> = []
+        cache.used.forEach { held.formUnion($0.keys.map { ObjectIdentifier($0) }) }
+        #expect(held == [ObjectIdentifier(first)])
+    }
+
     @Test func `a value is made once for all threads`() {
         let (cache, made) = (SharedCache<String, Int>(countMax: 8), PerThread(0))
         let threads = (1...8).map { number in
