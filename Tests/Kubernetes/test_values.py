@@ -46,8 +46,8 @@ def values(release: Release) -> Iterator[dict]:
 
 
 @pytest.fixture(scope="class")
-def company(release: Release) -> Authority:
-    return Authority(release.folder)
+def company(tmp_path_factory: pytest.TempPathFactory) -> Authority:
+    return Authority(tmp_path_factory.mktemp("company"))
 
 
 def issue(release: Release, company: Authority) -> Path:

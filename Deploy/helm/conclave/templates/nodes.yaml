@@ -29,7 +29,7 @@ spec:
       serviceAccountName: {{ quote $name }}
       {{- include "conclave.pod" . | nindent 6 }}
       # A surplus node waits for its removal. Any other lets another node lead, and finishes its requests.
-      terminationGracePeriodSeconds: 180
+      terminationGracePeriodSeconds: 120
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
@@ -95,6 +95,7 @@ spec:
           startupProbe:
             httpGet: {path: /metrics, port: ops}
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 60
           # Without a majority no node is ready, and a restart would not help: so this asks only whether the node answers.
           livenessProbe:
@@ -105,6 +106,7 @@ spec:
           readinessProbe:
             httpGet: {path: /health, port: ops}
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 2
       volumes:
         {{- include "conclave.nodeFiles" . | nindent 8 }}
