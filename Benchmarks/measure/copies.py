@@ -1,20 +1,24 @@
 """What copying the audit trail adds to the cost of a read, over all nodes of a cluster."""
 from __future__ import annotations
 
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
 from support.audit import metrics
 from support.cluster import Cluster
-from support.node import executable
+from support.node import Node, executable
 from support.waiting import wait_for
 
 from .audit import medians
 from .instructions import Valgrind
-from .load import cpu_seconds, load_all, value, wrk
+from .load import cpu_seconds, value, wrk
 from .table import Table, say
 
 NODES, CONNECTIONS = 3, 64
+# Under valgrind.
+SLOW_CONNECTIONS = 16
 FLOOR, GOAL = 1.15, 1.05
 PATIENCE_SECONDS = 600
 
@@ -51,23 +55,26 @@ def node_options(is_copying: bool) -> list[str]:
 
 
 def measure_copies(table: Table, place: Path, reads: int) -> None:
-    """`reads`: enough for several files, so that their compression counts. What a node does each second counts some fifty times too much."""
+    """`reads`: enough for several files, so that their compression counts."""
     tool = Valgrind(place)
     program = tool.prepare(executable(), 0)
     copying, alone = (instructions_for_one(tool, place, program, reads, is_copying) for is_copying in (True, False))
     table.add(
-        f"GetSecretValue, {CONNECTIONS} connections: instructions a request over {NODES} nodes; peer: without copies of the audit trail",
+        f"GetSecretValue, {SLOW_CONNECTIONS} connections: instructions a request over {NODES} nodes; peer: without copies of the audit trail",
         f"{copying:,.0f}", f"{alone:,.0f}", f"{copying / alone:.3f}", f"<= {FLOOR}, goal {GOAL}", copying / alone <= FLOOR)
 
 
 def instructions_for_one(tool: Valgrind, place: Path, program: str, reads: int, is_copying: bool) -> float:
-    """The start of a cluster and its end cost the same with few requests and with many."""
-    few, many = (instructions(tool, place / f"copies-{is_copying}-{count}", program, count, is_copying) for count in (reads, 3 * reads))
-    return (many - few) / (2 * reads)
-
-
-def instructions(tool: Valgrind, folder: Path, program: str, reads: int, is_copying: bool) -> int:
+    """Two clusters live equally long, and only one is read. So their starts, their ends and their work of each second drop out:
+    under valgrind that work would count for some fifty times too much."""
     say(f"{reads:,} reads under valgrind, {'with' if is_copying else 'without'} copies")
+    busy, seconds = instructions(tool, place / f"copies-{is_copying}-busy", program, is_copying, reads=reads, seconds=0)
+    idle, _ = instructions(tool, place / f"copies-{is_copying}-idle", program, is_copying, reads=0, seconds=seconds)
+    return (busy - idle) / reads
+
+
+def instructions(tool: Valgrind, folder: Path, program: str, is_copying: bool, *, reads: int, seconds: float) -> tuple[int, float]:
+    """Of a cluster that serves for at least `seconds`, and how long it has served."""
     cluster = Cluster(folder, program, node_options(is_copying))
     try:
         cluster.start(NODES).client().create_secret(Name="read", SecretString=value())
@@ -76,15 +83,30 @@ def instructions(tool: Valgrind, folder: Path, program: str, reads: int, is_copy
             node.stop()
         for node, report in zip(cluster.nodes, reports):
             tool.start(node, report, wait=False)
+        wait_for(lambda: all((node.data / "address").exists() for node in cluster.nodes), PATIENCE_SECONDS, "the nodes", every=1)
         for node in cluster.nodes:
             node.wait_until_serving()
         cluster.wait_until_healthy()
-        leader = cluster.leader()
-        load_all(leader, "GetSecretValue", [{"SecretId": "read"}] * reads, connections=CONNECTIONS, depth=1)
+        leader, began = cluster.leader(), time.monotonic()
+        # Both clusters pay for the connections, and for what only a first read does.
+        read_patiently(leader, reads // SLOW_CONNECTIONS + 1)
         if is_copying:
-            wait_for(lambda: metrics(leader)["conclave_audit_uncopied_records"] == 0, PATIENCE_SECONDS, "the copies", every=1)
+            wait_for(lambda: metrics(leader)["conclave_audit_uncopied_records"] == 0, PATIENCE_SECONDS, "the copies", every=2)
+        time.sleep(max(0.0, began + seconds - time.monotonic()))
+        served = time.monotonic() - began
         for node in cluster.nodes:
             node.stop()
-        return sum(map(tool.counted, reports))
+        return sum(map(tool.counted, reports)), served
     finally:
         cluster.end()
+
+
+def read_patiently(node: Node, times: int) -> None:
+    """So many times on each connection. Nodes under valgrind are slow enough to lose their leader now and then."""
+
+    def read(_: int) -> None:
+        for _time in range(times):
+            wait_for(lambda: node.call("GetSecretValue", {"SecretId": "read"}).status == 200, PATIENCE_SECONDS, "a read")
+
+    with ThreadPoolExecutor(SLOW_CONNECTIONS) as pool:
+        list(pool.map(read, range(SLOW_CONNECTIONS)))
