@@ -17,7 +17,7 @@ from support.node import MARKER, REPOSITORY, Node, new_name, new_token, new_valu
 # What holds whichever node answers. The other files are about one process: its sockets, its files, its stops.
 API = {
     f"test_{part}.py"
-    for part in ("batch", "caching", "create", "delete_restore", "errors", "labels", "list", "password", "policies", "refused_operations", "tags", "values")
+    for part in ("batch", "caching", "create", "delete_restore", "errors", "labels", "list", "policies", "refused_operations", "tags", "values")
 }
 
 # What a file's mark `about` can name: a capability, a program, or the kernel for what is true of every capability.

@@ -9,6 +9,7 @@ import pytest
 from support.audit import AUDITED, awaited, metrics, records, run, told, verdicts, wait_until_anchored
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding, warnings
+from support.marks import LONG
 from support.node import new_name
 from support.operator import conclave
 from support.waiting import wait_for
@@ -94,6 +95,7 @@ def is_intact(node):
     return run(node, "audit", "verify").returncode == 0
 
 
+@LONG
 def test_a_damaged_file_is_restored_in_both_directions(cluster):
     source, holder, _ = cluster.nodes
     name, request = read_through(source)
@@ -140,6 +142,7 @@ def test_damage_without_a_good_copy_stays_until_it_is_accepted(cluster):
 
 
 @pytest.mark.parametrize("loss", ["the end of a file", "the whole disk"])
+@LONG
 def test_a_node_that_loses_records_cannot_make_the_others_forget(cluster, loss):
     other, _, source = cluster.nodes
     kept, kept_request = read_through(source)
@@ -217,6 +220,7 @@ def test_a_lost_nodes_records_outlive_it_and_all_their_holders(cluster):
     assert is_intact(node) and [verdict["state"] for verdict in verdicts(node)] == ["removed"] * 3 + ["intact"] * 3
 
 
+@LONG
 def test_copies_have_a_limit_of_their_own_and_a_failure_to_copy_fails_no_call(pair):
     source, holder = pair.nodes
     name, request = read_through(source)

@@ -11,6 +11,7 @@ from support.audit import awaited, receiving, records, run, wait_until_anchored
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
+from support.marks import LONG
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
@@ -30,6 +31,7 @@ def test_a_trail_that_cannot_be_written(make_node):
     assert node.call("ListSecrets", {}).status == 200
 
 
+@LONG
 def test_a_receiver_that_refuses_the_records(make_node, tmp_path):
     authority, header = Authority(tmp_path), tmp_path / "header"
     header.write_text("Bearer wrong\n")
@@ -45,6 +47,7 @@ def test_a_receiver_that_refuses_the_records(make_node, tmp_path):
         assert receiver.posted[0]["conclave"]["record"] == 1
 
 
+@LONG
 def test_damage_is_found_unasked_and_by_those_who_meet_it(tmp_path, request):
     cluster = Cluster(tmp_path, options=WATCHED)
     request.addfinalizer(cluster.end)

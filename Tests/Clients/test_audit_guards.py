@@ -12,6 +12,7 @@ from support.audit import AUDITED, Receiver, awaited, metrics, receiving, record
 from support.certificates import Authority
 from support.identities import as_somebody
 from support.keys import neighbour, outcome, user
+from support.marks import LONG
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
@@ -51,6 +52,7 @@ def test_records_behind_a_damaged_byte_outlive_a_restart(audited, place):
 
 
 @pytest.mark.parametrize("delay", [0.1, 3], ids=["at once", "after its retries"])
+@LONG
 def test_a_proxy_without_a_server_behind_it_gets_the_records_again(audited, tmp_path, delay):
     authority = Authority(tmp_path)
     with receiving(authority) as receiver:

@@ -12,6 +12,7 @@ import pytest
 from support.audit import awaited, records, run, told, verdicts, wait_until_anchored
 from support.cluster import Cluster
 from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
+from support.marks import LONG
 from support.node import Node, new_name, new_token, new_value
 from support.operator import conclave
 from support.release import LEFT, unpack
@@ -154,6 +155,7 @@ def test_under_load_each_answer_while_it_is_on_has_one_record(cluster):
 
 
 @pytest.mark.parametrize("absence", ["stopped", "paused"])
+@LONG
 def test_a_node_that_has_not_heard_of_it_records_even_without_a_majority(cluster, absence):
     leader, (other, away) = cluster.leader_and_others()
     number = cluster.number(away)
@@ -175,6 +177,7 @@ def test_a_node_that_has_not_heard_of_it_records_even_without_a_majority(cluster
     wait_for(lambda: request in run(leader, "audit", "export").stdout, 30, "the record", every=0.3)
 
 
+@LONG
 def test_a_nodes_own_setting_wins_and_is_named(cluster):
     first, second, third = cluster.nodes
     for node, setting in ((second, "true"), (third, "false")):

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import LONG
 from support.node import ACCOUNT, REGION, new_value
 
 pytestmark = pytest.mark.about("secretsmanager")
@@ -103,6 +104,7 @@ def test_lists_and_batches(aws, secret, name, value):
     assert [entry["SecretString"] for entry in by_filter["SecretValues"]] == [value]
 
 
+@LONG
 def test_policies(aws, secret, name, tmp_path):
     policy = {
         "Version": "2012-10-17",

@@ -19,6 +19,7 @@ from support.authentication import INVALID_SIGNATURE
 from support.cluster import Cluster
 from support.disk import mounted
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
+from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_value
 from support.refusals import assert_refused
 from support.waiting import wait_for
@@ -68,6 +69,7 @@ def test_a_power_cut_right_after_init_loses_nothing(tmp_path):
             node.end()
 
 
+@LONG
 def test_a_copied_data_directory_cannot_run_beside_the_original(cluster, tmp_path):
     original = follower(cluster)
     assert original.stop() == 0
@@ -84,6 +86,7 @@ def test_a_copied_data_directory_cannot_run_beside_the_original(cluster, tmp_pat
     cluster.wait_until_healthy()
 
 
+@LONG
 def test_a_node_is_not_kept_aside_by_peers_that_are_gone(tmp_path):
     """They refused it, for they still heard its predecessor, and will never say anything else."""
     # The anchors of an audit trail would let the log grow, and the copy would be refused as a backup.
@@ -113,6 +116,7 @@ def test_a_node_is_not_kept_aside_by_peers_that_are_gone(tmp_path):
         cluster.end()
 
 
+@LONG
 def test_an_old_backup_of_a_disk_is_refused(cluster, tmp_path):
     node = follower(cluster)
     assert node.stop() == 0
@@ -157,6 +161,7 @@ def test_a_backup_of_the_present_life_is_refused_too(cluster, tmp_path):
 
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
 @pytest.mark.parametrize("seconds", [60, -60])
+@LONG
 def test_clocks_apart_by_a_minute_are_told_and_harm_nothing(cluster, seconds):
     node = follower(cluster)
     assert node.stop() == 0
@@ -178,6 +183,7 @@ def test_clocks_apart_by_a_minute_are_told_and_harm_nothing(cluster, seconds):
 
 
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
+@LONG
 def test_renewed_certificates_are_not_used_behind_the_back_of_a_node_that_is_away(tmp_path):
     """It could not know the new keys, and would refuse everybody."""
     cluster = Cluster(tmp_path).start()
@@ -233,6 +239,7 @@ def leads_when_asked(cluster: Cluster, node: Node, number: int) -> bool:
     return cluster.leader() is node
 
 
+@LONG
 def test_a_leader_whose_disk_hangs_gives_way_and_comes_back(cluster, disk):
     node = follower(cluster)
     number = cluster.number(node)

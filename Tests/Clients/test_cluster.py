@@ -5,6 +5,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.load import Load
+from support.marks import LONG
 
 pytestmark = pytest.mark.about("kernel")
 
@@ -52,6 +53,7 @@ def test_a_node_is_added_and_another_removed(cluster, load):
     load.goes_on()
 
 
+@LONG
 def test_a_dead_node_is_replaced(cluster, load):
     dead = cluster.leader()
     dead.kill()

@@ -19,6 +19,7 @@ import yaml
 from harness.network import free_ports
 from support.hosts import can_change_hosts, with_hosts
 from support.identity_provider import IdentityProvider
+from support.marks import LONG
 from support.node import REPOSITORY, executable, new_name, new_value, plain_environment
 from support.waiting import wait_for
 
@@ -130,6 +131,7 @@ def use_runner(runner: Container, node: Container, host: str, key: dict, tmp_pat
     runner.run("rotation", "check", "token", "--function", "generate", *one_node)
 
 
+@LONG
 def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     network = Network()
 

@@ -15,6 +15,7 @@ from support.findings import follow, wait_for_finding, wait_for_no_finding
 from support.functions import STEPS, Turn, ask, command, receive, register, rotation
 from support.identities import as_somebody, document
 from support.identity_provider import IdentityProvider
+from support.marks import LONG
 from support.node import START_SECONDS, Node, executable, new_token, new_value
 from support.operator import refusal as sentence
 from support.refusals import refusal
@@ -143,6 +144,7 @@ def test_the_old_key_verifies_only_sessions_that_it_can_have_signed(make_node, s
     wait_for(lambda: len(audit.records(node, "--action", "SessionKeyReplaced")) == 2, START_SECONDS, "both records", every=0.2)
 
 
+@LONG
 def test_sessions_end_on_a_node_that_was_down_and_on_one_that_joins_later(tmp_path):
     cluster = Cluster(tmp_path)
     try:
@@ -190,6 +192,7 @@ def test_the_session_key_stays_until_the_upgrade_is_finished(make_node, last_rel
 # -- rotations
 
 
+@LONG
 def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save, release):
     original = make_node(binary=release, options=["--short-schedules", "true"]).start()
     client, receipt = original.client(), new_token()

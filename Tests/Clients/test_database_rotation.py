@@ -20,6 +20,7 @@ from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
 from support.databases import SERVERS, Database, Login, serving
 from support.findings import WATCHED, logged, wait_for_finding, wait_for_no_finding
 from support.functions import command, wait_for_event, zipped
+from support.marks import LONG
 from support.node import REPOSITORY, Node, executable, new_name, new_value
 from support.relay import relay
 from support.runner import running
@@ -257,6 +258,7 @@ def test_redshift_gets_passwords_by_its_rules(conclave: Node, database: Database
     assert follows_the_rules and database.sql("SELECT current_database()", login=rotated) == [("dev",)]
 
 
+@LONG
 def test_the_manual_leads_to_a_rotation(conclave: Node, database: Database, tmp_path: Path) -> None:
     """One of its two ways for each engine."""
     page = (REPOSITORY / "docs/use/databases.md").read_text()

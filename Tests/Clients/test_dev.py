@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from support.marks import LONG
 from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS, executable, plain_environment
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -117,6 +118,7 @@ def test_the_printed_lines_reach_a_first_secret(dev: Callable[..., Dev]) -> None
     assert [path.name for path in running.scratch.iterdir() if path.name != ".aws"] == ["shown"]
 
 
+@LONG
 def test_a_directory_is_used_again(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "it's mine"
     first = dev("--directory", directory, "--nodes", "3")
@@ -142,6 +144,7 @@ def test_a_directory_is_used_again(dev: Callable[..., Dev], tmp_path: Path) -> N
     assert (directory / "us-east-1" / "node-3" / "data" / "keyring").exists()
 
 
+@LONG
 def test_an_audit_trail_goes_on_until_somebody_says_otherwise(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "cluster"
 
@@ -174,6 +177,7 @@ def test_a_trail_that_cannot_be_written_is_named_and_the_nodes_run(dev: Callable
     assert second.end() == 0
 
 
+@LONG
 def test_nodes_find_each_other_again_or_do_not_start(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "kept"
     first = dev("--directory", directory, "--nodes", "3")
@@ -197,6 +201,7 @@ def occupy(running: Dev, node: int, name: str) -> socket.socket:
     return socket.create_server((host, int(port)))
 
 
+@LONG
 def test_a_node_that_crashes_comes_back_and_one_that_is_stopped_does_not(dev: Callable[..., Dev]) -> None:
     running = dev()
     crashed = running.pid()
@@ -221,6 +226,7 @@ print(len(iam.list_access_keys(UserName="conclave-runner")["AccessKeyMetadata"])
 """
 
 
+@LONG
 def test_a_runner_comes_and_goes_with_the_cluster(dev: Callable[..., Dev], tmp_path: Path) -> None:
     first = dev("--directory", tmp_path / "kept")
     assert first.end() == 0 and not runs(first.runner)
@@ -241,6 +247,7 @@ def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:
     assert not (dev("--no-runner").environment_file.parent / "runner").exists()
 
 
+@LONG
 def test_a_region_that_follows_has_a_runner_with_the_key_of_its_home(tmp_path: Path) -> None:
     def script(name: str, *arguments: str) -> None:
         environment = plain_environment(CONCLAVE_STATE_DIR=str(tmp_path), CONCLAVE_VENV=str(TOOLS.parent), CONCLAVE_BINARY=executable())

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.stages import versions
@@ -75,6 +76,7 @@ def test_a_json_file(own_node: Node, tmp_path: Path) -> None:
     assert "cannot open" in refusal(conclave("import", "env", tmp_path / "missing", **own))
 
 
+@LONG
 def test_another_cluster_as_from_aws(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     """With everything that a secret has, and again when an import was interrupted."""
     source = make_node().start()

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.identities import document
+from support.marks import LONG
 from support.node import Node, new_name, new_value
 from test_import import take
 
@@ -52,6 +53,7 @@ def predicted(node: Node, *arguments: object, **environment: str) -> dict[str, s
     return dry
 
 
+@LONG
 def test_rights_and_limits_of_a_file(own_node: Node, tmp_path: Path) -> None:
     file = tmp_path / "secrets.json"
     file.write_text(json.dumps({"a": new_value()}))
@@ -67,6 +69,7 @@ def test_rights_and_limits_of_a_file(own_node: Node, tmp_path: Path) -> None:
     assert [said.split()[0] for said in secrets.values()] == ["refused", "created", "refused", "created", "refused"]
 
 
+@LONG
 def test_rights_for_tags_labels_and_history(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     source = make_node().start()
     there, here = source.client(), own_node.client()
@@ -97,6 +100,7 @@ def test_rights_for_tags_labels_and_history(own_node: Node, make_node: Callable[
     assert "22 labels" in run(*rights)["tagged"]
 
 
+@LONG
 def test_the_history_needs_room_for_one_label(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     source = make_node().start()
     there = source.client()

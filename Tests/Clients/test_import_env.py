@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from support.env_readers import OUTSIDE, READERS, Variables
+from support.marks import LONG
 from support.node import Node, new_name
 from support.operator import conclave
 
@@ -130,6 +131,7 @@ def test_the_table_has_the_value_on_which_the_programs_agree(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("dialect", DIALECTS)
+@LONG
 def test_with_a_dialect_a_line_is_read_as_by_that_program_or_refused(node: Node, tmp_path: Path, dialect: str) -> None:
     texts = list({**TABLE, **SETTLED[dialect]})
     files = saved(tmp_path, texts)

@@ -12,6 +12,7 @@ import pytest
 from aws_encryption_sdk.exceptions import DecryptKeyError
 
 from support.keys import make_key
+from support.marks import LONG
 from test_awscli import AWS
 from test_terraform import installation, terraform_for
 
@@ -68,6 +69,7 @@ def test_sops(node, run, tmp_path, value):
 
 
 @pytest.mark.timeout(600)
+@LONG
 def test_terraform(node, sm, tmp_path, name):
     terraform, kms = terraform_for(node, "kms.tf", tmp_path), node.client(service="kms")
     terraform("init")

@@ -10,6 +10,7 @@ import pytest
 from support.cluster import Cluster
 from support.identities import as_somebody
 from support.keys import SHORT, delete_now, key_policy, let, make_key, outcome, user
+from support.marks import LONG
 from support.node import new_name, new_value
 from support.waiting import wait_for, wait_for_access
 from support.wire import Closed
@@ -93,6 +94,7 @@ class Readers:
 
 
 @pytest.mark.timeout(300)
+@LONG
 def test_a_key_is_disabled_enabled_rotated_and_deleted_under_load_while_the_leader_is_killed(cluster, name, value):
     leader, others = cluster.leader_and_others()
     kms, sm, key = others[0].client(service="kms"), others[1].client(), make_key(cluster)

@@ -113,6 +113,7 @@ def encrypt_by_grant_after_a_change(account):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     "work", [create_and_delete_user, create_and_delete_alias, create_and_revoke_grant, list_aliases, list_grants, encrypt_by_grant_after_a_change])
+@LONG
 def test_it_costs_the_same_in_an_account_ten_times_as_large(quiet, accounts, work):
     assert_same_cost(quiet, accounts, work)
 

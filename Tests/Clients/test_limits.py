@@ -14,6 +14,7 @@ from support.costs import MIB, Meter, request, signer, start_capped
 from support.functions import TRUST, make_role, policy, register, zipped
 from support.keys import let, make_key, user
 from support.largest import ALLOW, padded, text
+from support.marks import LONG
 from support.node import Node, new_name, with_options
 from support.refusals import refusal
 
@@ -175,6 +176,7 @@ def test_a_grant_does_not_overrule_a_decision_that_took_too_many_steps(meter):
 
 
 @pytest.mark.parametrize("operation, member", [("list_roles", "Roles"), ("get_account_authorization_details", "RoleDetailList")])
+@LONG
 def test_a_page_of_long_documents_ends_early(own_node, operation, member):
     iam = own_node.client(service="iam")
     names = [f"r{number:02}" for number in range(12)]
@@ -246,6 +248,7 @@ def test_unfinished_requests_without_a_key_leave_room_for_others(make_node):
                 assert connection.exchange(read[-5:]).status == 200
 
 
+@LONG
 def test_the_retry_of_a_signed_upload_takes_the_memory_of_unsigned_ones(make_node):
     node = start_capped(make_node(log_level="info"))
     members = function(node, Code={"ZipFile": code(8 * MIB)})

@@ -9,6 +9,7 @@ from support.cluster import Cluster
 from support.functions import TRUST, policy, register
 from support.identities import as_somebody
 from support.keys import key_policy, let, make_key, neighbour, outcome, user
+from support.marks import LONG
 from support.node import ACCOUNT, new_name, new_value
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
@@ -35,6 +36,7 @@ def restart(node, options):
     node.start(same_port=True, options=options)
 
 
+@LONG
 def test_every_way_to_revoke_works_while_a_follower_is_low(tmp_path, request):
     cluster = Cluster(tmp_path)
     request.addfinalizer(cluster.end)

@@ -11,6 +11,7 @@ from harness.program import Refused
 
 from support.cluster import Cluster
 from support.hosts import can_change_hosts, with_hosts
+from support.marks import LONG
 from support.node import START_SECONDS, Node, plain_environment
 from support.waiting import wait_for
 
@@ -153,6 +154,7 @@ def test_a_node_that_shall_take_its_own_place_stays(cluster):
     assert cluster.number(cluster.nodes[-1]) == number
 
 
+@LONG
 def test_a_successor_that_is_about_to_answer_is_waited_for(cluster):
     leader = cluster.leader()
     gone = next(node for node in cluster.nodes[1:] if node is not leader)

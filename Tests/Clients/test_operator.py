@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from harness.network import free_ports
 
+from support.marks import LONG
 from support.node import ACCESS_KEY_ID, ACCOUNT, REPOSITORY, START_SECONDS, STOP_SECONDS, Node, executable, plain_environment
 from support.operator import conclave
 from support.waiting import wait_for
@@ -222,6 +223,7 @@ def test_up_use_kill_start_down_and_up_again(cluster):
     assert not cluster.state.exists()
 
 
+@LONG
 def test_the_data_of_a_removed_node_is_thrown_away_by_its_operator_alone(cluster):
     def data(number: int) -> Path:
         return cluster.state / "us-east-1" / f"node-{number}" / "data"
@@ -258,6 +260,7 @@ def test_bad_options_of_up(cluster, arguments):
 
 
 @pytest.mark.timeout(300)
+@LONG
 def test_a_cluster_of_one_can_grow(cluster):
     cluster("up", "--nodes", "1")
     assert len(environment_of(cluster.state / "env")["CONCLAVE_ENDPOINTS"].split(",")) == 1

@@ -23,6 +23,7 @@ from support.audit import AUDITED, receiving
 from support.company import ADDRESS, Tinyproxy, certify, free_port, key_of, own_network, tinyproxy
 from support.debian import unpacked
 from support.hosts import can_change_hosts, with_hosts
+from support.marks import LONG
 from support.node import Node, executable, new_value
 from support.operator import conclave, refusal
 from support.relay import relay
@@ -108,6 +109,7 @@ def works(done: subprocess.CompletedProcess) -> bool:
     return True
 
 
+@LONG
 def test_no_proxy_chooses_the_way(company: Company, cluster: Cluster) -> None:
     def is_proxied(host: str, **variables: str) -> bool:
         before = len(company.proxy.asked)
@@ -162,6 +164,7 @@ def test_a_proxy_with_tls(company: Company, cluster: Cluster) -> None:
     assert works(cluster.ask(OUTSIDE, HTTPS_PROXY=url, SSL_CERT_FILE=str(company.root)))
 
 
+@LONG
 def test_a_cluster_that_the_proxy_does_not_reach_is_dialled_directly(company: Company, cluster: Cluster) -> None:
     strict = company.start_proxy("ConnectPort 443")
     inspected = company.listen(lambda connection: inspect(connection, company))

@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 from support.cluster import Cluster
+from support.marks import LONG
 from support.node import START_SECONDS, Node, new_value
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -31,6 +32,7 @@ def plan(node: Node) -> dict:
     return json.loads(done.stdout)
 
 
+@LONG
 def test_a_majority_that_answers_is_not_overruled(cluster):
     running, stopped = cluster.nodes[0], cluster.nodes[2]
     assert "another process runs" in refusal(recover(running))
@@ -90,6 +92,7 @@ def test_a_survivor_goes_on_and_new_nodes_join(cluster, tmp_path):
         lost[0].end()
 
 
+@LONG
 def test_a_survivor_keeps_out_lost_members_that_it_never_heard_of(cluster):
     """It was away while they joined, so its copy of the registry does not name them, nor their removal."""
     first, second, survivor = cluster.nodes

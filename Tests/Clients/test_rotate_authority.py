@@ -161,6 +161,7 @@ def load_without_retries(nodes: list[Node], bundle: Path) -> Iterator[None]:
         assert [client.result() for client in clients] == [2] * len(nodes), "one connection with the old certificate, and one with the new"
 
 
+@LONG
 def test_after_new_seals_keys_and_authority_an_old_snapshot_makes_no_session_and_no_certificate(make_node, tmp_path):
     production = make_node(peer_address=f"127.0.0.1:{free_ports(1)[0]}").start()
     snapshot = OldSnapshot(production, tmp_path / "old")
@@ -220,6 +221,7 @@ def test_no_request_fails_and_a_restored_copy_is_accepted_nowhere(cluster, tmp_p
     wait_for(lambda: has_one_state(status(first)), START_SECONDS, "all nodes to have one state", every=0.2)
 
 
+@LONG
 def test_it_waits_for_a_node_that_is_down_and_outlives_its_leader(cluster):
     leader, (watcher, absent) = cluster.leader_and_others()
     number = cluster.number(absent)
@@ -246,6 +248,7 @@ def test_it_waits_for_a_node_that_is_down_and_outlives_its_leader(cluster):
     assert all(len(authorities(node)) == 1 and is_trusted(node, watcher.ca_file) for node in cluster.nodes)
 
 
+@LONG
 def test_a_paired_region_follows_and_refuses_a_restored_copy(regions, tmp_path, value):
     home, away = regions.home, regions.away
     regions.replicated("before", value)
@@ -308,6 +311,7 @@ def test_the_old_authority_stays_while_a_region_runs_the_last_release(tmp_path, 
         regions.end()
 
 
+@LONG
 def test_new_keys_and_a_restore_between_the_steps_keep_both_authorities(own_node, tmp_path):
     rotate(own_node)
     both = authorities(own_node)

@@ -14,6 +14,7 @@ from support.contents import everything, plain
 from support.keyring import FINGERPRINT, Keys, contents, memory
 from support.keys import make_key
 from support.load import Load
+from support.marks import LONG
 from support.node import START_SECONDS, Node, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
@@ -69,6 +70,7 @@ def count_values(node: Node, prefix: str) -> int:
         asked["NextToken"] = page["NextToken"]
 
 
+@LONG
 def test_all_that_worked_works_under_the_new_keys(make_node, tmp_path):
     node = make_node(options=["--audit", "true"]).start()
     client = node.client()
@@ -170,6 +172,7 @@ def test_the_leader_is_killed_in_the_middle_of_the_rewrap_and_nodes_join(cluster
     assert count_values(restored, "many/") == 2_000
 
 
+@LONG
 def test_a_lost_node_holds_the_rotation_up_and_a_survivor_finishes_it(cluster, tmp_path):
     leader, (survivor, lost) = cluster.leader_and_others()
     value, number = new_value(), cluster.number(lost)
@@ -230,6 +233,7 @@ def under_own_key(node: Node, name: str) -> tuple[str, str, dict]:
     return key, f"kms/{node.account}/{key}/1", secret
 
 
+@LONG
 def test_no_remaining_key_opens_a_secret_whose_key_was_deleted(make_node):
     node = make_node(options=["--short-schedules", "true"]).start()
     key, deleted, secret = under_own_key(node, "lost")

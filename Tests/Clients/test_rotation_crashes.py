@@ -10,6 +10,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import STEPS, Turn, call, receive, register, rotation
+from support.marks import LONG
 from support.node import new_token
 from support.runner import running
 from support.stages import labels
@@ -58,6 +59,7 @@ def test_each_step_is_done_once_when_the_leader_is_killed(cluster: Cluster, name
 
 
 @pytest.mark.timeout(900)
+@LONG
 def test_each_secret_is_rotated_once_a_period_across_three_leaders(cluster: Cluster, tmp_path) -> None:
     """With 1,000 secrets under `./Tests/run --long`."""
     count, period = (1_000, 60) if os.environ.get("CONCLAVE_LONG") else (30, 10)

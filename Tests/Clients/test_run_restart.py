@@ -14,6 +14,7 @@ from support.databases import Login, PostgreSQL, program, serving
 from support.functions import command, wait_for_event
 from support.identities import document
 from support.launched import IDLE, launched, state
+from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_value
 from support.runner import running
 from support.waiting import wait_for
@@ -129,6 +130,7 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 
 @pytest.mark.timeout(400)
+@LONG
 def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cluster, tmp_path: Path) -> None:
     """The program logs in again and again, and never tries twice. The node that is killed leads, and is the one that `conclave run` watches."""
     leader, others = cluster.leader_and_others()

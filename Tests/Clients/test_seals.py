@@ -17,6 +17,7 @@ from support.audit import awaited, metrics, records
 from support.cluster import Cluster
 from support.keyring import Keys, memory
 from support.keys import make_key
+from support.marks import LONG
 from support.node import Node, executable, new_value
 from support.operator import refusal
 from support.release import LEFT, unpack
@@ -232,6 +233,7 @@ def test_the_keyring_of_an_old_release_stays_until_the_upgrade_is_finished(tmp_p
     said(operator(node, "seal", "test", "file"))
 
 
+@LONG
 def test_snapshots_open_with_shares_alone(make_node, tmp_path):
     (tmp_path / "scheduled").mkdir()
     node = store(make_node(options=[*WATCHED, "--snapshot-directory", str(tmp_path / "scheduled")]).start())
@@ -260,6 +262,7 @@ def test_snapshots_open_with_shares_alone(make_node, tmp_path):
     assert serves(node.start())
 
 
+@LONG
 def test_shares_reach_nodes_that_were_down_or_join_later(three, tmp_path):
     leader, (down, _) = three.leader_and_others()
     down.kill()

@@ -14,6 +14,7 @@ import pytest
 from support.cluster import Cluster
 from support.contents import everything
 from support.disk import small_file_system
+from support.marks import LONG
 from support.node import MARKER, Node, new_name, new_value, plain_environment
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -293,6 +294,7 @@ def test_a_restore_without_room_leaves_no_trace(snapshot, tmp_path):
 
 
 @pytest.mark.timeout(300)
+@LONG
 def test_members_of_the_old_cluster_are_strangers_to_the_restored_one(tmp_path):
     old = Cluster(tmp_path / "old").start(2)
     restored = Cluster(tmp_path / "restored")

@@ -22,6 +22,7 @@ from support.cluster import Cluster
 from support.disk import small_file_system
 from support.findings import WATCHED, follow, wait_for_finding, wait_for_no_finding
 from support.load import Load
+from support.marks import LONG
 from support.node import REPOSITORY, Node, executable, plain_environment
 from support.operator import conclave
 from support.relay import relay
@@ -74,6 +75,7 @@ def on_a_terminal(*arguments: object, **environment: str) -> str:
     return shown.decode()
 
 
+@LONG
 def test_a_cluster_that_has_just_started_and_is_busy_shows_no_warning(cluster):
     load, end = Load(cluster), time.monotonic() + LOAD_SECONDS
     try:
@@ -87,6 +89,7 @@ def test_a_cluster_that_has_just_started_and_is_busy_shows_no_warning(cluster):
     assert shown.returncode == 0 and re.match(r"Cluster \S+, region \S+: 3 of 3 nodes answer, node \d leads\. Nothing is wrong\.\n", shown.stdout)
 
 
+@LONG
 def test_status_words_have_colour_on_a_terminal_only(cluster):
     where = ("--data-dir", cluster.nodes[0].data)
     assert "\x1b[32mNothing is wrong\x1b[0m" in on_a_terminal("status", *where, TERM="xterm", NO_COLOR="")
@@ -108,6 +111,7 @@ def test_a_node_that_cannot_catch_up_is_not_called_well(stranded):
     wait_for_no_finding(node, "node-starting")
 
 
+@LONG
 def test_a_node_that_the_others_cannot_reach_lags_and_cannot_help_to_elect_a_leader(stranded):
     node, other, cuts = stranded
     cuts.clear()
@@ -163,6 +167,7 @@ def test_sealed_nodes_leave_no_majority(cluster):
     cluster.wait_until_healthy()
 
 
+@LONG
 def test_a_node_that_is_down_holds_up_rotations_and_a_removal(cluster):
     """The last test of this cluster, which loses a node by it."""
     leader, (leaving, down) = cluster.leader_and_others()
@@ -196,6 +201,7 @@ def test_a_node_that_is_down_holds_up_rotations_and_a_removal(cluster):
 
 
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
+@LONG
 def test_a_full_disk_keeps_a_node_from_renewing_its_certificate(tmp_path):
     with small_file_system(tmp_path / "disk", 400) as disk:
         node = Node(tmp_path, data=disk / "data", options=WATCHED, log_level="info")

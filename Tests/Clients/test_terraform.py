@@ -17,6 +17,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.functions import zipped
+from support.marks import LONG
 from support.node import Node, new_value
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.waiting import wait_for
@@ -87,6 +88,7 @@ def import_blocks(state: dict) -> tuple[list[str], str]:
 
 
 @pytest.mark.timeout(900)
+@LONG
 def test_a_whole_cycle(node: Node, sm: Any, terraform: Callable[..., str], name: str, tmp_path: Path) -> None:
     name = name.replace("/", "-")
     first, second = new_value(), new_value()
@@ -114,6 +116,7 @@ def test_a_whole_cycle(node: Node, sm: Any, terraform: Callable[..., str], name:
 
 
 @pytest.mark.timeout(600)
+@LONG
 def test_a_function_and_its_rotation(node: Node, sm: Any, tmp_path: Path, name: str) -> None:
     name = name.replace("/", "-")
     terraform = terraform_for(node, "rotation.tf", tmp_path)

@@ -10,13 +10,14 @@ from harness.network import free_ports
 from support import findings
 from support.cluster import STATUS_SECONDS, Cluster
 from support.load import Load
+from support.marks import LONG
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
 from support.release import LEVEL, has_one_state, previous, status
 from support.waiting import wait_for
 
 
-@pytest.fixture(scope="module", params=[(), ("--last",)], ids=["first release", "last release"])
+@pytest.fixture(scope="module", params=[pytest.param((), marks=LONG), ("--last",)], ids=["first release", "last release"])
 def old(request: pytest.FixtureRequest) -> str:
     found = previous(*request.param)
     if not found:

@@ -9,6 +9,7 @@ import pytest
 from support.functions import policy
 from support.identities import as_somebody
 from support.keys import Somebody, key_policy, let, make_key, neighbour, outcome, user
+from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave, refusal
 from test_remote import call, local, remote
@@ -111,6 +112,7 @@ def holds_here(condition):
     return any(part in condition for part in ("is in 127.0.0.0/8", "is not in 10.0.0.0/8", "own account allows it"))
 
 
+@LONG
 def test_the_list_agrees_with_real_calls_of_each_principal(node):
     scene, seen = Scene(node), set()
     for seed in range(20):

@@ -20,6 +20,7 @@ from harness.system import write_whole
 from support import audit
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding
+from support.marks import LONG
 from support.node import START_SECONDS, Node, executable, new_name, new_value, with_options
 from support.operator import conclave, refusal
 from support.release import previous
@@ -178,6 +179,7 @@ def test_a_follower_whose_clock_is_ahead_dates_nothing_in_the_future(cluster):
     assert read <= datetime.now(timezone.utc)
 
 
+@LONG
 def test_a_node_that_starts_with_a_wrong_clock_keeps_its_audit_files_and_its_place(cluster):
     _, (node, _) = cluster.leader_and_others()
     audit.wait_until_anchored(node)
@@ -233,6 +235,7 @@ def test_a_node_that_was_opened_with_its_clock_ahead_misses_no_later_closing(clu
     open_node(node)
 
 
+@LONG
 def test_two_nodes_whose_clocks_differ_serve_reads_and_say_so(tmp_path):
     with running(tmp_path, 2) as pair:
         right, wrong = pair.nodes
@@ -248,6 +251,7 @@ def test_two_nodes_whose_clocks_differ_serve_reads_and_say_so(tmp_path):
         right.client().put_secret_value(SecretId=name, SecretString=new_value())
 
 
+@LONG
 def test_nodes_of_the_last_release_are_witnesses(tmp_path):
     old = previous("--last")
     if not old:

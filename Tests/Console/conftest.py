@@ -6,6 +6,7 @@ from browser import Console, chromium
 
 from support.audit import AUDITED
 from support.cluster import Cluster
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.regions import Regions
@@ -92,14 +93,14 @@ def window(browser, node):
     assert [complaint for console in opened for complaint in console.complaints] == []
 
 
-@pytest.fixture(params=[False, True], ids=["mouse", "keyboard"])
+@pytest.fixture(params=[False, pytest.param(True, marks=LONG)], ids=["mouse", "keyboard"])
 def by_keyboard(request):
     return request.param
 
 
 @pytest.fixture
 def console(window, by_keyboard):
-    """A test that takes this runs twice."""
+    """With --long, a test that takes this runs twice."""
     return window(by_keyboard=by_keyboard)
 
 
