@@ -1,6 +1,6 @@
-"""Writes secrets and reads them back, without retries, until a file exists. Then it writes what happened into another, as JSON.
+"""Writes secrets and reads them back, until a file exists. Then it writes what happened into another, as JSON.
 
-usage: load.py STOP RESULT     with the AWS settings in the environment
+usage: load.py STOP RESULT     with the AWS settings in the environment, AWS_MAX_ATTEMPTS included
 """
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def work(client: Any, name: str, stop: Path) -> tuple[list[float], list[str]]:
 
 
 def main(stop: Path, result: Path) -> None:
-    config = Config(retries={"total_max_attempts": 1}, connect_timeout=10, read_timeout=30)
+    config = Config(retries={"mode": "standard"}, connect_timeout=10, read_timeout=30)
     clients = {f"load/{uuid.uuid4().hex[:8]}/{number}": boto3.client("secretsmanager", config=config) for number in range(CLIENTS)}
     for name, client in clients.items():
         client.create_secret(Name=name, SecretString=name)

@@ -58,6 +58,9 @@ class Release:
         self.shell("kubectl create namespace conclave; kubectl label namespace conclave pod-security.kubernetes.io/enforce=restricted")
 
     def delete_namespace(self) -> None:
+        # While it has pods, Kubernetes looks at a namespace again only after half their grace period.
+        self.kubectl("delete statefulsets,jobs --all")
+        self.kubectl("delete pods --all")
         self.shell(f"kubectl delete namespace conclave --ignore-not-found --timeout={SECONDS}s")
 
     def install(self, options: str = "") -> str:
@@ -114,20 +117,22 @@ class Release:
         name, value = new_name("kept/"), new_value()
         self.shell(f'printf %s "$VALUE" | conclave secret set {name}', VALUE=value)
         self.stored[name] = value
-        assert [name for name, value in self.stored.items() if self.shell(f"conclave secret get {name}").rstrip("\n") != value] == []
+        wrong = [name for name, value in self.stored.items() if self.shell(f"conclave secret get {name}").rstrip("\n") != value]
+        assert not wrong, wrong
 
     @contextmanager
-    def load(self) -> Iterator[None]:
-        """No request may fail meanwhile."""
+    def load(self, attempts: int = 1) -> Iterator[None]:
+        """No request may fail meanwhile. `attempts`: how often the SDK may send one."""
         stop, result = (self.folder / name for name in ("stop", "load.json"))
         for file in (stop, result):
             file.unlink(missing_ok=True)
         command = f"exec {sys.executable} {Path(__file__).with_name('load.py')} {stop} {result}"
-        with self.kubernetes.background("load", command, **self.client_settings) as process:
+        with self.kubernetes.background("load", command, **self.client_settings, AWS_MAX_ATTEMPTS=str(attempts)) as process:
             wait_for(lambda: result.exists() or process.poll() is not None, 60, "the load to begin")
             yield
             stop.touch()
             assert process.wait(90) == 0, (self.kubernetes.folder / "load.log").read_text()
         seen = json.loads(result.read_text())
-        say(f"{seen['requests']} requests without retries, {len(seen['failures'])} failed; slowest write and read: {seen['slowest']:.1f} s")
-        assert seen["failures"] == []
+        retries = "with" if attempts > 1 else "without"
+        say(f"{seen['requests']} requests {retries} retries, {len(seen['failures'])} failed; slowest write and read: {seen['slowest']:.1f} s")
+        assert not seen["failures"], seen["failures"]

@@ -138,7 +138,8 @@ class TestAdoption:
 
         (adopt,) = blocks("docs/run/kubernetes.md", "Adopt the plain manifests")
         (release.folder / "my-values.yaml").write_text("region: us-east-1\n")
-        with release.load():
+        # The old pods stop without draining, so clients need the SDK's usual three attempts.
+        with release.load(attempts=3):
             release.shell(adopt.replace("Deploy/helm/conclave", str(release.chart)))
             assert release.wait_for_nodes(3) == nodes
         assert identity(release) == before
