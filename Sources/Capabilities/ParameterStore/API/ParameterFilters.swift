@@ -84,13 +84,14 @@ struct ParameterFilters: Sendable {
 
     /// - Parameter keys: Those that the operation takes.
     init(_ inputs: [FilterInput], keys: [Key]) throws(APIError) {
-        for (place, input) in inputs.enumerated() {
+        var seen: Set<String> = []
+        for input in inputs {
             guard let key = Key(named: input.key), keys.contains(key) else {
                 let valid = keys.filter { $0 != .tag }.map(\.rawValue).joined(separator: ", ")
                 throw APIError(
                     .ssm("InvalidFilterKey"), "The following filter key is not valid: \(input.key). Valid filter keys include: [\(valid)].")
             }
-            guard !inputs[..<place].contains(where: { $0.key == input.key }) else {
+            guard seen.insert(input.key).inserted else {
                 throw APIError(
                     .ssm("InvalidFilterKey"),
                     "The following filter is duplicated in the request: \(input.key). A request can contain only one occurrence of a specific filter."
