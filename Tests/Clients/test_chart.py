@@ -189,6 +189,11 @@ def test_text_stays_text() -> None:
     assert "false" not in json.dumps([resource["metadata"] for resource in render({}, "no")])
 
 
+def test_the_configmap_confirms_no_guess_of_the_client_secret() -> None:
+    """It has a digest of each step's commands and files, and clients read it for the CA."""
+    assert {"/run/conclave/sign-in/client-secret", "/run/conclave/seal/seal.key"} <= set(steps(rendered("all"))["sign-in"]["files"])
+
+
 def test_the_certificate_rules_and_dashboard_are_whole() -> None:
     resources = rendered("all")
     names = {"conclave.conclave.svc", "conclave-nodes.conclave.svc", "localhost", "a.example.org", "b.example.org", "*.example.org"}
@@ -215,6 +220,7 @@ def test_the_runner_is_off_or_in_its_own_namespace() -> None:
     ({"seal": {"kms": {"keyId": "a"}}}, "needs all of seal.kms"), ({"signIn": {"clientId": "a"}}, "needs all of signIn"),
     ({"gateway": {"host": "a"}}, "gateway.parentRefs"), ({"runner": {"enabled": True, "namespace": "conclave"}}, "runner.namespace"),
     ({"podAnnotations": {"conclave/plan": "{}"}}, "conclave/plan"),
+    ({"signIn": VALUES["all"]["signIn"] | {"clientId": "a\u007f"}}, "control character"),
 ], ids=lambda part: part if isinstance(part, str) else "")
 def test_wrong_values_are_refused(values: dict, words: str) -> None:
     done = helm(values)

@@ -4,6 +4,12 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
 */}}
 {{- define "conclave.plan" -}}
 {{- $ := first . }}
+{{- /* fromYamlArray returns its error as the only item. */}}
+{{- range last . }}
+{{- if kindIs "string" . }}
+{{- fail (printf "a value of signIn or seal.kms cannot be read (%s): remove its control character" .) }}
+{{- end }}
+{{- end }}
 {{- $place := dict "server" "https://kubernetes.default.svc" "credentials" "/run/conclave/kubernetes" }}
 {{- merge (dict "namespace" $.Release.Namespace "name" $.Release.Name "steps" (last .)) $place | toJson }}
 {{- end }}
@@ -75,6 +81,8 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
   files:
     {{- if .clientSecret }}
     - /run/conclave/sign-in/client-secret
+    {{- /* The digest of these files is in a ConfigMap that clients read. With the seal key among them, it confirms no guess of the secret. */}}
+    - /run/conclave/seal/seal.key
     {{- end }}
     {{- if .caConfigMap }}
     - /run/conclave/sign-in-ca/ca.pem

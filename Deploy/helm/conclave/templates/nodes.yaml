@@ -12,7 +12,7 @@ spec:
   serviceName: {{ $name }}-nodes
   # No node is ready without a majority, so after a power cut none may wait for another one. Upgrades go node by node all the same.
   podManagementPolicy: Parallel
-  # After an upgrade a node catches up before the next one stops.
+  # Time for an upgraded node to catch up before the next one stops. With Parallel, some releases of Kubernetes wait only until it is ready.
   minReadySeconds: 10
   selector:
     matchLabels: {{- include "conclave.selector" . | nindent 6 }}
