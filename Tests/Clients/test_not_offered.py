@@ -25,7 +25,7 @@ FUNCTION = {"FunctionName": "f"}
     ("lambda", "put_function_concurrency", {**FUNCTION, "ReservedConcurrentExecutions": 1}, UNKNOWN, "this operation of the service 'lambda'"),
     ("lambda", "list_layers", {}, UNKNOWN, "this operation of the service 'lambda'"),
     ("lambda", "publish_version", FUNCTION, UNKNOWN, "this operation of the service 'lambda'"),
-    ("ssm", "get_parameters_by_path", {"Path": "/"}, UNKNOWN, "the operation GetParametersByPath of the service 'ssm'"),
+    ("ssm", "list_documents", {}, UNKNOWN, "the operation ListDocuments of the service 'ssm'"),
     ("kms", "get_public_key", {"KeyId": "k"}, UNKNOWN, "the operation GetPublicKey of the service 'kms'"),
     ("cloudtrail", "describe_trails", {}, UNKNOWN, "the operation DescribeTrails of the service 'cloudtrail'"),
     ("iam", "list_saml_providers", {}, "InvalidAction", "the operation ListSAMLProviders of the service 'iam'"),

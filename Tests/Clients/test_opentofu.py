@@ -1,12 +1,15 @@
 """OpenTofu with AWS's provider, on stacks that were written for AWS."""
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 
 import pytest
 
 from support.functions import zipped
+from support.node import new_value
+from support.parameters import every, get, new_path, tags
 from support.programs import conda
 from test_terraform import terraform_for
 
@@ -30,6 +33,25 @@ def test_a_usual_stack_applies_and_the_second_plan_is_empty(node, opentofu, tmp_
         assert ["KMSKeyArn" in function, "VpcConfig" in function] == [number < 3] * 2
     tofu("destroy", "-auto-approve", name=name, round=3)
     assert not [role for role in node.client(service="iam").list_roles()["Roles"] if role["RoleName"].startswith(name)]
+
+
+@pytest.mark.about("parameterstore")
+def test_parameters_apply_and_import_and_the_second_plan_is_empty(node, opentofu, tmp_path):
+    tofu, ssm, path = terraform_for(node, "parameters.tf", tmp_path, opentofu), node.client(service="ssm"), new_path()
+    tofu("init")
+    for number in (1, 2):
+        variables = {"path": path, "round": number, "value": new_value()}
+        tofu("apply", "-auto-approve", **variables)
+        tofu("plan", "-detailed-exitcode", **variables)
+        found = json.loads(tofu("output", "-json", "found"))
+        assert found == {"names": [f"{path}/db/hosts", f"{path}/db/password"], "version": number, "is_readable": True}
+        assert get(ssm, f"{path}/token")["Value"] == variables["value"]
+    assert tags(ssm, f"{path}/colour") == {"team": "green"} and get(ssm, f"{path}/colour")["Version"] == 2
+    tofu("state", "rm", "aws_ssm_parameter.password")
+    tofu("import", "aws_ssm_parameter.password", f"{path}/db/password", **variables)
+    tofu("plan", "-detailed-exitcode", **variables)
+    tofu("destroy", "-auto-approve", **variables)
+    assert every(ssm, "get_parameters_by_path", Path=path, Recursive=True) == []
 
 
 def test_each_resource_that_is_not_offered_says_so(node, opentofu, tmp_path):

@@ -10,10 +10,8 @@ provider "aws" {
   s3_use_path_style = true
 }
 
-resource "aws_ssm_parameter" "json" {
-  name  = "/shop/colour"
-  type  = "String"
-  value = "blue"
+resource "aws_ssm_patch_baseline" "json" {
+  name = "servers"
 }
 
 resource "aws_cloudwatch_log_group" "json" {

@@ -1,0 +1,150 @@
+"""Parameter Store's actions, resources and condition keys, and the rights in KMS that a SecureString needs."""
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from support.identities import as_somebody
+from support.keys import make_key, neighbour, outcome
+from support.node import Node
+from support.parameters import User, arn, every, get, new_path, parameter_policy, put, statement, tag_list, where
+from support.refusals import refusal
+
+pytestmark = pytest.mark.about("parameterstore")
+
+DENIED = "AccessDeniedException"
+
+
+@pytest.fixture
+def ssm(node: Node) -> Any:
+    return node.client(service="ssm")
+
+
+@pytest.fixture
+def name() -> str:
+    return new_path()
+
+
+def calls(name: str) -> dict[str, tuple[str, dict]]:
+    """Each action on one parameter, with its method and members. The deletions come last."""
+    resource, labels = {"ResourceType": "Parameter", "ResourceId": name}, {"Name": name, "ParameterVersion": 1, "Labels": ["a"]}
+    return {
+        "PutParameter": ("put_parameter", {"Name": name, "Value": "x", "Type": "String", "Overwrite": True}),
+        "GetParameter": ("get_parameter", {"Name": name + ":1"}),
+        "GetParameters": ("get_parameters", {"Names": [name]}),
+        "GetParameterHistory": ("get_parameter_history", {"Name": name}),
+        "LabelParameterVersion": ("label_parameter_version", labels),
+        "UnlabelParameterVersion": ("unlabel_parameter_version", labels),
+        "AddTagsToResource": ("add_tags_to_resource", {**resource, "Tags": tag_list(a="b")}),
+        "RemoveTagsFromResource": ("remove_tags_from_resource", {**resource, "TagKeys": ["a"]}),
+        "ListTagsForResource": ("list_tags_for_resource", resource),
+        "DeleteParameter": ("delete_parameter", {"Name": name}),
+        "DeleteParameters": ("delete_parameters", {"Names": [name]}),
+    }
+
+
+def test_each_call_has_the_action_of_its_name_on_the_parameter(node, ssm, name):
+    user = User(node, *(statement("Allow", action, arn(node, f"{name}/{action}")) for action in calls(name)))
+    for action in calls(name):
+        put(ssm, f"{name}/{action}")
+        allowed = [one for one, (method, members) in calls(f"{name}/{action}").items() if outcome(getattr(user.ssm, method), **members) != DENIED]
+        assert allowed == [action]
+    with refusal(
+        DENIED,
+        f"User: {user.arn} is not authorized to perform: ssm:GetParameter on resource: {arn(node, name)} because no identity-based policy allows "
+        "the ssm:GetParameter action",
+    ):
+        get(user.ssm, name)
+
+
+@pytest.mark.parametrize("key", ["aws:ResourceTag/team", "ssm:resourceTag/team"])
+def test_a_parameter_brings_its_tags(node, ssm, name, key):
+    user = User(node, statement("Allow", "*", StringEquals={key: "blue"}))
+    for team, expected in [("red", DENIED), ("blue", "ok")]:
+        for method, members in calls(name).values():
+            if method == "put_parameter" or method.startswith("delete"):
+                ssm.delete_parameters(Names=[name])
+                put(ssm, name, Tags=tag_list(team=team))
+            assert outcome(getattr(user.ssm, method), **members) == expected, method
+
+
+def test_the_condition_keys_of_a_write(node, name):
+    def tried(user: User, leaf: str, **members: Any) -> str:
+        return outcome(user.ssm.put_parameter, Name=f"{name}/{leaf}", Type="String", Value="x", **members)
+
+    writing = statement("Allow", "PutParameter")
+    careful = User(node, writing, *(statement("Deny", "PutParameter", StringEquals={key: "true"}) for key in ("ssm:Overwrite", "ssm:Policies")))
+    policies = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")])}
+    assert [tried(careful, "a"), tried(careful, "a", Overwrite=True), tried(careful, "b", **policies)] == ["ok", DENIED, DENIED]
+    assert tried(careful, "b", Tags=tag_list(team="blue")) == DENIED
+    condition = {"StringEquals": {"aws:RequestTag/team": "blue"}, "ForAllValues:StringEquals": {"aws:TagKeys": ["team"]}}
+    tagging = User(node, statement("Allow", "PutParameter AddTagsToResource", **condition))
+    attempts = [tag_list(team="red"), tag_list(team="blue", more="x"), tag_list(team="blue")]
+    assert [tried(tagging, "b", Tags=one) for one in attempts] == [DENIED, DENIED, "ok"]
+    resource = {"ResourceType": "Parameter", "ResourceId": f"{name}/b"}
+    assert [outcome(tagging.ssm.add_tags_to_resource, **resource, Tags=one) for one in attempts] == [DENIED, DENIED, "ok"]
+
+
+def test_one_refused_name_fails_a_whole_batch(node, ssm, name):
+    names = [f"{name}/allowed", f"{name}/other"]
+    for one in names:
+        put(ssm, one)
+    user = User(node, statement("Allow", "*", arn(node, names[0])))
+    assert [outcome(call, Names=names) for call in (user.ssm.get_parameters, user.ssm.delete_parameters)] == [DENIED, DENIED]
+    assert ssm.get_parameters(Names=names)["InvalidParameters"] == []
+
+
+def test_by_path_asks_about_the_path_and_leaves_out_what_is_denied(node, ssm, name):
+    for leaf in ("a", "deep/b", "hidden"):
+        put(ssm, f"{name}/{leaf}")
+
+    def found(user: User) -> list[str]:
+        return [one["Name"].removeprefix(name + "/") for one in every(user.ssm, "get_parameters_by_path", Path=name, Recursive=True, MaxResults=1)]
+
+    by_path = statement("Allow", "GetParametersByPath", arn(node, name))
+    assert found(User(node, by_path)) == ["a", "deep/b", "hidden"]
+    for action in ("GetParametersByPath", "GetParameter", "GetParameters"):
+        assert found(User(node, by_path, statement("Deny", action, arn(node, f"{name}/hidden")))) == ["a", "deep/b"]
+    flat = User(node, by_path, statement("Deny", "GetParametersByPath", StringEquals={"ssm:Recursive": "true"}))
+    asked = [{"Path": name}, {"Path": name, "Recursive": True}, {"Path": "/"}]
+    assert [outcome(flat.ssm.get_parameters_by_path, **members) for members in asked] == ["ok", DENIED, DENIED]
+
+
+def test_describe_needs_the_right_to_everything(node, ssm, name):
+    put(ssm, name)
+    filters = {"ParameterFilters": [where("Name", name)]}
+    assert outcome(User(node, statement("Allow", "DescribeParameters", arn(node, name))).ssm.describe_parameters, **filters) == DENIED
+    assert len(every(User(node, statement("Allow", "DescribeParameters")).ssm, "describe_parameters", **filters)) == 1
+
+
+def test_another_account_has_other_parameters(node, ssm, name):
+    value = put(ssm, name)
+    other = as_somebody(node, neighbour(node).credentials, "ssm")
+    assert every(other, "describe_parameters") == every(other, "get_parameters_by_path", Path="/", Recursive=True) == []
+    assert [outcome(other.get_parameter, Name=one) for one in (name, arn(node, name))] == ["ParameterNotFound", DENIED]
+    put(other, name)
+    assert get(ssm, name)["Value"] == value
+
+
+@pytest.mark.parametrize(("tier", "action"), [("Standard", "kms:Encrypt"), ("Advanced", "kms:GenerateDataKey")])
+def test_only_a_key_of_ones_own_needs_rights_in_kms(node, name, tier, action):
+    key, secure, everything = make_key(node), {"Type": "SecureString", "Tier": tier}, statement("Allow", "*")
+    condition = {"kms:ViaService": f"ssm.{node.region}.amazonaws.com", "kms:EncryptionContext:PARAMETER_ARN": arn(node, name)}
+    plain, writer, reader = (
+        User(node, everything, *(statement("Allow", one, key, StringEquals=condition) for one in actions)).ssm
+        for actions in ([], [action], ["kms:Decrypt"]))
+    assert put(plain, name, **secure) == get(plain, name)["Value"]
+    with refusal(DENIED, containing=[action]):
+        put(reader, name, KeyId=key, **secure)
+    assert put(writer, name, KeyId=key, **secure) == get(reader, name)["Value"]
+    assert plain.get_parameter(Name=name)["Parameter"]["Version"] == 2
+    for method, members in [
+        ("get_parameter", {"Name": name}), ("get_parameters", {"Names": [name]}), ("get_parameter_history", {"Name": name}),
+    ]:
+        with refusal(DENIED, containing=["kms:Decrypt", "(Service: AWSKMS; Status Code: 400; Error Code: AccessDeniedException; Request ID: "]):
+            getattr(writer, method)(**members, WithDecryption=True)
+    put(plain, f"{name}/below", **secure)
+    put(node.client(service="ssm"), f"{name}/below", KeyId=key, **secure)
+    assert outcome(reader.get_parameters_by_path, Path=name, WithDecryption=True) == DENIED
