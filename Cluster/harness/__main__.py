@@ -163,9 +163,11 @@ class ChaosRun:
         kinds, skipped = chosen(options.nemeses, options.nodes, place.abilities)
         clusters = self._start(place, stack)
         deletions = [ScheduledDeletions(cluster) for cluster in clusters if ClockLeap in kinds]
+        # The release before has neither watchers nor parameters, and parameters have no replicas.
+        is_plain = options.regions == 1 and not options.previous
         workers = Workers(
             place.folder, [cluster.clients_file for cluster in clusters], WORKERS, THREADS, options.rate, options.seed,
-            watchers=options.regions == 1 and not options.previous and not options.no_watchers)
+            watchers=is_plain and not options.no_watchers, parameters=is_plain)
         stack.callback(workers.end)
         workers.wait_for("working", START_SECONDS)
         begin = time.monotonic_ns()

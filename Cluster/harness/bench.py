@@ -35,6 +35,8 @@ class Bench:
 
     worker: int
     endpoints: Endpoints
+    # The same nodes, for Parameter Store.
+    ssm: Endpoints
     history: HistoryWriter
     calls: LineWriter
     # What no correct cluster answers, in words.
@@ -59,8 +61,9 @@ class Client:
 
     def call(self, operation: str, node: Optional[int] = None, **parameters: Any) -> Answer:
         """Notes for the check of the audit trail which version the call brings, and the id and the versions of its answer."""
-        nodes = self.bench.endpoints.nodes()
-        answer = self.bench.endpoints.call(node or self.rng.choice(nodes), operation, **parameters)
+        endpoints = self.bench.ssm if "parameter" in operation else self.bench.endpoints
+        nodes = endpoints.nodes()
+        answer = endpoints.call(node or self.rng.choice(nodes), operation, **parameters)
         self.bench.calls.write({
             "node": answer.node, "returned": answer.returned, "brings": parameters.get("ClientRequestToken"),
             "request": answer.response.get("ResponseMetadata", {}).get("RequestId"),

@@ -17,10 +17,14 @@ CONNECT_SECONDS = 2
 # Longer than an election and a retry inside the cluster.
 ANSWER_SECONDS = 8
 
-# Refusals that the secret's own state explains: answers as good as any other.
-DECIDED = frozenset({"ResourceNotFoundException", "ResourceExistsException", "InvalidParameterException", "InvalidRequestException"})
-# What an answer to a reading has. A node that is killed as it answers may leave a body that ends early, which botocore takes for an empty one.
-HAS = {"get_secret_value": "VersionId", "describe_secret": "VersionIdsToStages", "list_secrets": "SecretList", "list_secret_version_ids": "Versions"}
+# Refusals that the object's own state explains: answers as good as any other.
+DECIDED = frozenset({
+    "ResourceNotFoundException", "ResourceExistsException", "InvalidParameterException", "InvalidRequestException", "ParameterNotFound",
+    "ParameterAlreadyExists"})
+# What a whole answer has. A node that is killed as it answers may leave a body that ends early, which botocore takes for an empty one.
+HAS = {
+    "get_secret_value": "VersionId", "describe_secret": "VersionIdsToStages", "list_secrets": "SecretList", "list_secret_version_ids": "Versions",
+    "get_parameter": "Parameter", "get_parameter_history": "Parameters", "put_parameter": "Version"}
 # The request was not sent.
 NOT_SENT = (botocore.exceptions.EndpointConnectionError, botocore.exceptions.ConnectTimeoutError)
 

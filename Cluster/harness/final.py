@@ -29,15 +29,18 @@ READING_SECONDS = 900
 class Workers:
     """The processes of clients."""
 
-    def __init__(self, folder: Path, clients_files: Sequence[Path], count: int, threads: int, rate: float, seed: int, *, watchers: bool) -> None:
+    def __init__(
+        self, folder: Path, clients_files: Sequence[Path], count: int, threads: int, rate: float, seed: int, *, watchers: bool, parameters: bool
+    ) -> None:
         self._folder = folder
         self._processes: list[subprocess.Popen[bytes]] = []
         for number in range(1, count + 1):
+            more = ["watchers"] * (watchers and number == 1) + ["parameters"] * parameters
             with open(folder / f"worker-{number}.log", "wb") as log:
                 self._processes.append(
                     subprocess.Popen(
                         [sys.executable, "-m", "harness.worker", str(folder), str(number), str(seed), str(threads), str(rate / count),
-                         str(int(watchers and number == 1)), *map(str, clients_files)],
+                         " ".join(more), *map(str, clients_files)],
                         env=plain_environment(PYTHONPATH=str(Path(__file__).parents[1]), AWS_CONFIG_FILE="/dev/null",
                                               AWS_SHARED_CREDENTIALS_FILE="/dev/null", AWS_EC2_METADATA_DISABLED="true", NO_PROXY="*"),
                         stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent, start_new_session=True))

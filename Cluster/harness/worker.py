@@ -1,5 +1,6 @@
-"""A process full of clients. `python -m harness.worker FOLDER NUMBER SEED THREADS RATE WATCHES CLIENTS-FILE...`, until SIGTERM; then, at SIGUSR1,
-it reads everything that it wrote from every node, and ends. There is a clients' file for each region. WATCHES is 1 for the worker with the watchers.
+"""A process full of clients. `python -m harness.worker FOLDER NUMBER SEED THREADS RATE MORE CLIENTS-FILE...`, until SIGTERM; then, at SIGUSR1,
+it reads everything that it wrote from every node, and ends. There is a clients' file for each region. MORE lists what the worker has beside its
+secrets: `watchers`, `parameters`, both or none.
 
 The two parts are one process because it alone knows all that it has touched. Between them it waits, and says what it does in a file.
 """
@@ -20,6 +21,7 @@ from .bench import Bench, Client, Object, Pool
 from .clients import Endpoints
 from .history import HistoryWriter, LineWriter
 from .objects import Labels, Name, NameSet, Register
+from .parameters import Parameter, PassingParameter
 from .replica import Replica
 from .system import write_whole
 from .watchers import Watching
@@ -30,25 +32,27 @@ FINAL_ANSWER_SECONDS = 20
 UNANSWERED_MAX = 3
 
 KINDS: tuple[tuple[type[Object], int, int], ...] = ((Register, 4, 45), (NameSet, 1, 20), (Labels, 2, 15), (Name, 3, 20))
+KINDS_OF_PARAMETERS: tuple[tuple[type[Object], int, int], ...] = ((Parameter, 1, 15), (PassingParameter, 1, 10))
 KINDS_OF_REGIONS: tuple[tuple[type[Object], int, int], ...] = ((Replica, 3, 1),)
 
 
 class Worker:
-    def __init__(self, folder: Path, number: int, seed: str, threads: int, rate: float, watches: bool, clients_files: Sequence[Path]) -> None:
+    def __init__(self, folder: Path, number: int, seed: str, threads: int, rate: float, more: list[str], clients_files: Sequence[Path]) -> None:
         self._state_file = folder / f"worker-{number}.json"
         self._bench = Bench(
-            number, Endpoints(clients_files, threads), HistoryWriter(folder / f"history-{number}.jsonl"), LineWriter(folder / f"calls-{number}.jsonl"))
+            number, Endpoints(clients_files, threads), Endpoints(clients_files, threads, "ssm"), HistoryWriter(folder / f"history-{number}.jsonl"),
+            LineWriter(folder / f"calls-{number}.jsonl"))
         self._threads = threads
         self._interval = threads / rate
         self._seed = f"clients {seed} {number}"
-        kinds = KINDS if len(clients_files) == 1 else KINDS_OF_REGIONS
-        self._pools = [Pool(kind, f"chaos/{number}/{kind.model}/", count) for kind, count, _ in kinds]
+        kinds = (KINDS if len(clients_files) == 1 else KINDS_OF_REGIONS) + (KINDS_OF_PARAMETERS if "parameters" in more else ())
+        self._pools = [Pool(kind, f"chaos/{number}/{kind.__name__.lower()}/", count) for kind, count, _ in kinds]
         self._weights = [weight for _, _, weight in kinds]
         self._stop = threading.Event()
         self._look = threading.Event()
         self._failures: list[str] = []
         self._unanswered = 0
-        self._watching = Watching(clients_files[0], self._seed, self._stop, self._start) if watches else None
+        self._watching = Watching(clients_files[0], self._seed, self._stop, self._start) if "watchers" in more else None
         # What the watchers heard, in words.
         self._heard = ""
 
@@ -136,8 +140,8 @@ class Worker:
 
 
 def main() -> None:
-    folder, number, seed, threads, rate, watches, *clients_files = sys.argv[1:]
-    Worker(Path(folder), int(number), seed, int(threads), float(rate), watches == "1", [Path(file) for file in clients_files]).run()
+    folder, number, seed, threads, rate, more, *clients_files = sys.argv[1:]
+    Worker(Path(folder), int(number), seed, int(threads), float(rate), more.split(), [Path(file) for file in clients_files]).run()
 
 
 if __name__ == "__main__":

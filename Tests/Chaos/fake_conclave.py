@@ -3,7 +3,7 @@
 harness's clients use, over one SQLite file that all "nodes" share. So it is linearizable as long as it does not lie.
 
 FAKE_LIE makes it do what a broken cluster would: `stale` (reads up to a second old), `lost` (acknowledges a write now and then that it does
-not do), `twice` (does a creation and refuses it).
+not do), `twice` (does a creation and refuses it), `gap` (gives a write of a parameter two versions).
 """
 from __future__ import annotations
 
@@ -21,13 +21,16 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-from fake_secrets import READS, WRITES, Refusal, Shared, every, get, put
+import fake_parameters
+import fake_secrets
+from fake_secrets import Refusal, Shared, every, get, put
 
 LIE = os.environ.get("FAKE_LIE", "")
 STALE_SECONDS = 1.0
 PR_SET_NAME = 15
 # What each lie is about, and one in so many of them is one. Creations are rare, and few of them can be found out.
-LIED_ABOUT = {"lost": ("PutSecretValue", 15), "twice": ("CreateSecret", 3)}
+LIED_ABOUT = {"lost": ("PutSecretValue", 15), "twice": ("CreateSecret", 3), "gap": ("PutParameter", 2)}
+READS, WRITES = {**fake_secrets.READS, **fake_parameters.READS}, {**fake_secrets.WRITES, **fake_parameters.WRITES}
 
 
 class Answers:
@@ -53,6 +56,8 @@ class Answers:
             return {"VersionId": request["ClientRequestToken"]}
         with self._shared.transaction() as connection:
             done = WRITES[operation](connection, request)
+            if LIE == "gap" and lies and request["Overwrite"]:
+                done = WRITES[operation](connection, request)
             applied = get(connection, "cluster", "applied") or 0
             put(connection, "cluster", "applied", applied + 1)
         if LIE == "twice" and lies:

@@ -1,0 +1,11 @@
+"""A stand-in that gives some writes of a parameter two versions is found out."""
+from __future__ import annotations
+
+from pathlib import Path
+
+from test_runs import chaos
+
+
+def test_a_gap_in_the_versions_is_found(tmp_path: Path) -> None:
+    done = chaos(tmp_path, "--seconds", "3", "--nemeses", "transfer", "--loopback", lie="gap")
+    assert done.returncode == 1 and "VIOLATION parameter" in done.stdout and "a write has made two" in done.stdout, done.stdout + done.stderr
