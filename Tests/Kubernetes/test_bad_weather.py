@@ -138,8 +138,8 @@ class TestAdoption:
 
         (adopt,) = blocks("docs/run/kubernetes.md", "Adopt the plain manifests")
         (release.folder / "my-values.yaml").write_text("region: us-east-1\n")
-        # The old pods stop without draining, so clients need the SDK's usual three attempts.
-        with release.load(attempts=3):
+        # The old pods stop without draining, so the Service leads to a closed port for a moment. boto3 makes five attempts by default.
+        with release.load(attempts=5):
             release.shell(adopt.replace("Deploy/helm/conclave", str(release.chart)))
             assert release.wait_for_nodes(3) == nodes
         assert identity(release) == before
