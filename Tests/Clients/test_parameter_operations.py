@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from support import findings
-from support.audit import AUDITED, awaited, metrics, receiving
+from support.audit import AUDITED, awaited, metrics, receiving, records
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.costs import signer
@@ -148,11 +148,35 @@ def test_explain_knows_the_tags_and_the_key_of_a_parameter(node, ssm):
     put(ssm, name, Tags=tag_list(team="blue"))
     reader = User(node, statement("Allow", "GetParameter PutParameter", StringEquals={"ssm:resourceTag/team": "blue"}))
     assert explain(node, reader.arn, "GetParameter", name)["decision"] == "allowed"
+    assert explain(node, reader.arn, "GetParameter", f"ssm:{name}")["decision"] == "allowed"
     assert "has no parameter" in str(explain(node, reader.arn, "ssm:GetParameter", name + "x")["notes"])
     put(ssm, name, Type="SecureString", KeyId=key)
     for action, needed in (("ssm:GetParameter", "kms:Decrypt"), ("ssm:PutParameter", "kms:Encrypt")):
         answer = explain(node, reader.arn, action, arn(node, name))
         assert answer["decision"] != "allowed" and f"{needed} on the parameter's key, {key}" in answer["reason"]
+
+
+def test_the_trail_finds_a_parameter_by_its_name(node, ssm):
+    path = new_path()
+    for name in (f"{path}/a", f"{path}/ab"):
+        put(ssm, name)
+        get(ssm, name)
+    wait_for(lambda: len(records(node, "--secret", f"ssm:{path}/*", "--action", "GetParameter")) == 2, 60, "both reads", every=0.3)
+    assert len(records(node, "--secret", f"ssm:{path}/a", "--action", "GetParameter")) == 1
+    found = node.client(service="cloudtrail").lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": f"{path}/a"}])
+    assert [event["EventName"] for event in found["Events"]].count("GetParameter") == 1
+    assert "write ssm: before its name" in operate(node, "audit", "search", "--secret", f"{path}/a")
+
+
+def test_commands_that_look_for_secrets_say_what_to_use_for_parameters(node):
+    for command in (("access", "who-can"), ("secret", "usage")):
+        assert "covers only secrets" in conclave(*command, "ssm:/a", "--data-dir", node.data).stderr
+    for command, words in [
+        (("access", "grant", "--user", "app", "--read", "ssm:/a/*"), "grants cover only secrets"),
+        (("run", "--prefix", f"{new_path()}/", "--", "true"), "write ssm: before the path"),
+        (("secret", "watch", "ssm:/a/"), "give it with --prefix"),
+    ]:
+        assert words in conclave(*command, **node.client_environment()).stderr
 
 
 def test_one_cursor_tells_of_secrets_and_of_the_parameters_that_the_caller_may_read(node, ssm):

@@ -66,7 +66,7 @@ enum LookupEvents: Operation {
         }
         guard input.maxResults ?? 1 > 0 else { throw APIError(.cloudTrail(.invalidMaxResults), "MaxResults must be at least 1.") }
         guard input.category ?? "insight" == "insight" else { throw APIError(.cloudTrail(.invalidCategory), "Invalid event category specified.") }
-        let query = try query(input, of: call.account)
+        let query = try query(input, call)
         guard input.category == nil else { return .now(Output()) }
         let scope = call.pageScope([input.attribute?.key ?? "", input.attribute?.value ?? "", "\(query.since)", "\(query.until)"])
         let positions = try positions(in: input.nextToken, scope, call)
@@ -90,10 +90,10 @@ enum LookupEvents: Operation {
         return .later(output)
     }
 
-    private static func query(_ input: Input, of account: AccountID) throws(APIError) -> AuditQuery {
+    private static func query(_ input: Input, _ call: Call) throws(APIError) -> AuditQuery {
         var query = AuditQuery()
         query.isNewestFirst = true
-        query.require(account.description, in: .account)
+        query.require(call.account.description, in: .account)
         if let start = input.start { query.since = start * 1_000 }
         if let end = input.end { query.until = end * 1_000 + 999 }
         // So AWS has it.
@@ -105,6 +105,10 @@ enum LookupEvents: Operation {
         case "EventSource": query.require(String(value.prefix { $0 != "." }), in: .service)
         case "Username": query.require(value, in: .callerName)
         case "AccessKeyId": query.require(value, in: .accessKey)
+        // A secret and a parameter can both have such a name.
+        case "ResourceName" where !value.contains(":") && (value.hasPrefix("/") || !value.contains("/")):
+            let (scope, name) = (call.services.scope, value.trimmingPrefix("/"))
+            query.require(value, "arn:\(scope.partition):ssm:\(scope.region):\(call.account.description):parameter/\(name)", in: .secret, .resource)
         case "ResourceName": query.require(resource: value)
         // Not AWS's: the calls that wrote a version of a secret.
         case "VersionId": query.require(value, in: .versionWritten)

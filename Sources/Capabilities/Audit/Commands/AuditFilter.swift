@@ -5,7 +5,7 @@ struct AuditFilter: ParsableArguments {
     @Option(help: "Who called: the name or ARN of a user, a role or a session, root, or an access key id. Names match in any case, and may have *.")
     var principal: String?
 
-    @Option(help: "The name or ARN of a secret, or a pattern: 'prod/payments/*'.")
+    @Option(help: "The name or ARN of a secret, ssm:NAME for a parameter, or a pattern: 'prod/payments/*'.")
     var secret: String?
 
     @Option(help: "An operation or an event, in any case: GetSecretValue, get-secret-value, iam:CreateUser, 'Rotation*'.")
@@ -30,6 +30,7 @@ struct AuditFilter: ParsableArguments {
     var hints: [String] {
         [
             secret.map { _ in "--secret matches a whole name, with its case; * stands for any characters." },
+            secret?.hasPrefix("/") == true ? "For a parameter, write ssm: before its name." : nil,
             principal.map { _ in "--principal matches a whole name, in any case; * stands for any characters." },
         ].compactMap { $0 }
     }

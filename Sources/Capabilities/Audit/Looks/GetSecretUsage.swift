@@ -50,6 +50,9 @@ struct GetSecretUsage: TrailLook {
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         guard (1...Self.daysMax).contains(days ?? 30) else { throw CommandFailure(description: "the number of days is 1 to \(Self.daysMax)") }
+        guard secret?.hasPrefix("ssm:") != true else {
+            throw CommandFailure(description: "usage covers only secrets; for a parameter, use 'conclave audit search --secret ssm:NAME'")
+        }
         var query = AuditQuery()
         if let secret { try query.require(secret: secret) }
         query.require("GetSecretValue", "BatchGetSecretValue", "GetParameter", "GetParameters", in: .action)

@@ -49,8 +49,13 @@ extension AuditQuery {
     /// A pattern is tried on every record.
     private static let patternByteCountMax = 256
 
-    /// - Parameter text: A name, an ARN, or a pattern of either.
+    /// - Parameter text: A secret's name, `ssm:` and a parameter's name, an ARN, or a pattern of one of these.
     mutating func require(secret text: String) throws(CommandFailure) {
+        if text.hasPrefix("ssm:") {
+            let name = String(text.trimmingPrefix("ssm:"))
+            if name.hasPrefix("arn:") { return try require(secret: name) }
+            return try require([(.resource, "arn:*:ssm:*:parameter/\(name.trimmingPrefix("/"))")], ignoringCase: false)
+        }
         guard TextPattern.hasWildcard(text) else { return require(resource: text) }
         try require(text.contains(":") ? [(.resource, text), (.resource, text + "-??????")] : [(.secret, text)], ignoringCase: false)
     }

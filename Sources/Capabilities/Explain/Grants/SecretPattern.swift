@@ -11,6 +11,9 @@ struct SecretPattern {
 
     init(_ text: String) throws(Objection) {
         guard !text.hasPrefix("arn:") else { throw Objection("is an ARN; give the secret's name, without the random suffix") }
+        guard !text.hasPrefix("ssm:") else {
+            throw Objection("names parameters, but grants cover only secrets; write an IAM policy with ssm: actions, and attach it with 'aws iam'")
+        }
         guard !text.hasSuffix("/") else { throw Objection("ends in '/'; for the secrets in that folder, add '*'") }
         guard text.isVisibleASCII, text.utf8.count <= Self.byteCountMax, SecretName(Glob(text).example) != nil else {
             throw Objection("is not a name of secrets: use up to 512 letters, digits and -/_+=.@!, the wildcards * and ?, and ${VARIABLE}")

@@ -18,6 +18,9 @@ struct ListSecretAccess: Look {
     var nextToken: String?
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> SecretAccess {
+        guard !secret.hasPrefix("ssm:") else {
+            throw OperatorError("who-can covers only secrets; for a parameter, ask about each principal with 'conclave access explain'")
+        }
         let services = try node.services()
         try await services.handle.catchUpUnlessStalled()
         // One sentence for both, so that it does not tell what exists.

@@ -23,7 +23,8 @@ final class ParameterGuide: ResourceGuide, DescribedResources {
             throw OperatorError("\(action.name) concerns no parameter in particular: ask with --resource '*'")
         }
         let (scope, start) = (store.scope, store.scope.parameterARN(account: account, "/"))
-        let arn = text.hasPrefix("arn:") ? text : start + text.trimmingPrefix("/")
+        let given = String(text.trimmingPrefix("ssm:"))
+        let arn = given.hasPrefix("arn:") ? given : start + given.trimmingPrefix("/")
         guard let name = action == .getParametersByPath ? ResourceName(parameterPath: arn) : ResourceName(arn: arn) else {
             throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
         }

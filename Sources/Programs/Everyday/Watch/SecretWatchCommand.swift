@@ -41,6 +41,9 @@ struct SecretWatchCommand: AsyncParsableCommand {
         if let pattern = (names + prefix).first(where: { $0.contains("*") }) {
             throw ValidationError("'\(pattern.asOneLine)' is a pattern; give the start of the names with --prefix, without '*'")
         }
+        if let path = names.first(where: { $0.hasPrefix(Reference.parameterMark) && $0.hasSuffix("/") }) {
+            throw ValidationError("'\(path.asOneLine)' is a path; to watch the parameters below it, give it with --prefix")
+        }
     }
 
     func run() async throws {

@@ -57,7 +57,9 @@ struct VariableFetcher: Sendable {
     private mutating func names(in folder: String) async throws(ClientFailure) -> [String] {
         let names = try await client.search(SecretSearch(prefix: folder)).names
         guard !names.isEmpty else {
-            throw ClientFailure("found no secret in '\(folder)'; check the name, and that you are allowed secretsmanager:DescribeSecret there")
+            let advice = "check the name, and that you are allowed secretsmanager:DescribeSecret there"
+            let hint = folder.hasPrefix("/") ? "; for parameters, write ssm: before the path" : ""
+            throw ClientFailure("found no secret in '\(folder)'; \(advice)\(hint)")
         }
         return names
     }
