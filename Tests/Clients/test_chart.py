@@ -89,9 +89,12 @@ def variables(container: dict) -> dict:
     return {variable["name"]: variable.get("value") for variable in container.get("env", [])}
 
 
+def plan(resources: list) -> dict:
+    return json.loads(one(resources, "StatefulSet")["spec"]["template"]["metadata"]["annotations"]["conclave/plan"])
+
+
 def steps(resources: list) -> dict:
-    plan = json.loads(one(resources, "StatefulSet")["spec"]["template"]["metadata"]["annotations"]["conclave/plan"])
-    return {step["name"]: step for step in plan["steps"]}
+    return {step["name"]: step for step in plan(resources)["steps"]}
 
 
 def test_kubernetes_takes_what_is_rendered() -> None:
@@ -160,6 +163,15 @@ def test_another_number_of_nodes_restarts_none() -> None:
     assert one(three, "StatefulSet")["spec"]["template"] == one(five, "StatefulSet")["spec"]["template"]
     assert one(five, "StatefulSet")["metadata"]["annotations"] == {"conclave/nodes": "5"}
     assert one(three, "Job")["metadata"]["name"] != one(five, "Job")["metadata"]["name"], "a Job cannot be changed"
+
+
+def test_the_nodes_learn_the_values_that_cannot_change() -> None:
+    told = [(plan(rendered(name))["region"], plan(rendered(name))["account"]) for name in ("all", "restore")]
+    assert told == [("eu-west-1", "000000000042"), ("us-east-1", "")]
+
+
+def test_the_chart_has_no_link_for_helm_to_warn_of() -> None:
+    assert not [path for path in CHART.rglob("*") if path.is_symlink()]
 
 
 def test_a_key_is_made_only_where_a_new_one_serves() -> None:

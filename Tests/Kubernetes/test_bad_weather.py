@@ -38,7 +38,7 @@ STEPS: dict[str, Callable[[Release], object]] = {
 def identity(release: Release) -> tuple[str, ...]:
     """Of what must be made only once: the ids of the Secrets, and the CA. Empty for what does not exist yet."""
     secrets = [release.find(f"secret {name}").get("metadata", {}).get("uid", "") for name in ("conclave-seal", "conclave-admin")]
-    return (*secrets, release.find("configmap conclave-authority").get("data", {}).get("ca.pem", ""))
+    return (*secrets, release.find("configmap conclave-authority").get("data", {}).get("ca.pem", "").strip())
 
 
 def kill_all_pods(release: Release) -> None:
@@ -58,6 +58,8 @@ class TestInterruptedInstall:
         seen = []
         for step, is_reached in STEPS.items():
             with release.kubernetes.background("helm", f"exec helm --namespace=conclave install conclave {release.chart} --wait"):
+                # A Secret of the last round may meet the condition before Helm has a release to uninstall.
+                wait_for(lambda: release.find("statefulset conclave"), SECONDS, "the StatefulSet", every=0.2)
                 wait_for(lambda is_reached=is_reached: is_reached(release), SECONDS, step, every=0.2)
             seen.append(identity(release))
             release.helm("uninstall conclave")

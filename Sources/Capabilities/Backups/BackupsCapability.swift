@@ -30,7 +30,7 @@ package struct BackupsCapability<Main: Program>: Capability {
     package init(on node: NodeContext) {
         self.node = node
         snapshots = SharedSnapshots(store: node.store, settings: node.prepared(BackupSettings.self), logger: node.logger)
-        directory = DirectoryWatch(snapshots, on: node.member.node.id)
+        directory = DirectoryWatch(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [directory] in await directory.run() }]
     }
 

@@ -27,10 +27,13 @@ package struct ChartPlan: Decodable, Sendable {
     /// Of the release, and of its StatefulSet.
     let name: String
     let steps: [Step]
+    /// The values that only a new cluster takes. The account is empty if any will do.
+    let region: String?
+    let account: String?
     /// The JSON itself.
     private(set) var text = ""
 
-    private enum CodingKeys: CodingKey { case server, credentials, namespace, name, steps }
+    private enum CodingKeys: CodingKey { case server, credentials, namespace, name, steps, region, account }
 
     init(_ text: String) throws(CommandFailure) {
         guard let plan = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)) else {
@@ -49,6 +52,18 @@ package struct ChartPlan: Decodable, Sendable {
     static func required() throws(CommandFailure) -> ChartPlan {
         guard let plan = try given() else { throw CommandFailure(description: "only the Helm chart runs this command; see 'helm install --help'") }
         return plan
+    }
+
+    func check(region actual: String) throws(CommandFailure) {
+        guard let region, region != actual else { return }
+        throw CommandFailure(description: "the cluster's region is \(actual), and cannot change to \(region); set region to \(actual)")
+    }
+
+    /// Any of the cluster's accounts will do, since an adopted cluster may have several.
+    func check(accounts actual: [String]) throws(CommandFailure) {
+        guard let account, !account.isEmpty, !actual.contains(account) else { return }
+        let listed = actual.isEmpty ? "none" : actual.prefix(3).joined(separator: ", ") + (actual.count > 3 ? " and others" : "")
+        throw CommandFailure(description: "only a new cluster gets the account \(account), and this one has \(listed); leave account empty")
     }
 
     /// The number of the pod with this name; nil if it is none of the StatefulSet.

@@ -15,6 +15,21 @@ struct ChartPlanTests {
         }
     }
 
+    private func plan(region: String, account: String) throws -> ChartPlan {
+        try ChartPlan(#"{"server":"s","credentials":"c","namespace":"n","name":"v","steps":[],"region":"\#(region)","account":"\#(account)"}"#)
+    }
+
+    @Test func aRegionOrAccountThatTheClusterLacksIsReported() throws {
+        let given = try plan(region: "eu-west-1", account: "000000000042")
+        try given.check(region: "eu-west-1")
+        try given.check(accounts: ["000000000007", "000000000042"])
+        try plan(region: "eu-west-1", account: "").check(accounts: ["000000000007"])
+        let region = #expect(throws: CommandFailure.self) { try given.check(region: "us-east-1") }
+        #expect(region?.description.hasPrefix("the cluster's region is us-east-1") == true)
+        let account = #expect(throws: CommandFailure.self) { try given.check(accounts: ["000000000007"]) }
+        #expect(account?.description.hasSuffix("this one has 000000000007; leave account empty") == true)
+    }
+
     @Test func aPlanWithAMissingMemberIsRefused() { #expect(throws: CommandFailure.self) { try ChartPlan(#"{"name":"conclave"}"#) } }
 }
 

@@ -11,7 +11,8 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
 {{- end }}
 {{- end }}
 {{- $place := dict "server" "https://kubernetes.default.svc" "credentials" "/run/conclave/kubernetes" }}
-{{- merge (dict "namespace" $.Release.Namespace "name" $.Release.Name "steps" (last .)) $place | toJson }}
+{{- $fixed := dict "region" $.Values.region "account" $.Values.account }}
+{{- merge (dict "namespace" $.Release.Namespace "name" $.Release.Name "steps" (last .)) $place $fixed | toJson }}
 {{- end }}
 
 {{/* Another key makes another seal. */}}

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Operator
 internal import Raft
 internal import State
@@ -11,9 +12,14 @@ final class DirectoryWatch: Sendable {
 
     private let snapshots: SharedSnapshots
     private let node: NodeID
+    /// As a word of a command. A relative path would be wrong wherever the operator stands.
+    private let dataDirectory: String
     private let problem = Mutex<String?>(nil)
 
-    init(_ snapshots: SharedSnapshots, on node: NodeID) { (self.snapshots, self.node) = (snapshots, node) }
+    init(_ snapshots: SharedSnapshots, on node: NodeID, dataDirectory path: String) {
+        (self.snapshots, self.node) = (snapshots, node)
+        dataDirectory = path.hasPrefix("/") ? path.forShell : "ITS_DIRECTORY"
+    }
 
     /// Until it is cancelled.
     func run() async {
@@ -38,8 +44,8 @@ final class DirectoryWatch: Sendable {
         return [
             Finding(
                 "backup-missing", .warning, subject: "node \(node)",
-                text: "The node cannot use the scheduled snapshots: \(problem)\(problem.hasSuffix("?") ? "" : ".") Fix the cause, then check.",
-                advice: first + "conclave operator snapshot schedule --data-dir ITS_DIRECTORY", grace: Self.pause * 2)
+                text: "The node cannot use the scheduled snapshots: \(problem)\(problem.hasSuffix("?") ? "" : ".") Fix the cause, then check there.",
+                advice: first + "conclave operator snapshot schedule --data-dir \(dataDirectory)", grace: Self.pause * 2)
         ]
     }
 }

@@ -19,7 +19,9 @@ final class SharedSnapshots: Sendable {
     /// The cluster stores a failure as text, in which other nodes recognize these words.
     static let noDirectory = "this node has no snapshot-directory"
     /// What a finding advises before its command, where a node lacks the setting.
-    static let directoryAdvice = "Set snapshot-directory or snapshot-url to the same place on every node, and restart each node. Then: "
+    static let directoryAdvice =
+        "Set snapshot-directory or snapshot-url to the same place on every node, and restart each node "
+        + "(with the Helm chart, only set backups.s3.url or backups.existingClaim). Then: "
 
     let store: StateStore
     let settings: BackupSettings

@@ -27,6 +27,8 @@ struct ReleaseKeeper: LeaderTask {
     private func turn() async throws {
         let (set, record) = (try await kubernetes.statefulSet(), try await kubernetes.record())
         await failures.attempt("replicas") { if let count = set.nodeCount { try await shrink(to: count) } }
+        await failures.attempt("region") { try plan.check(region: node.store.scope.region) }
+        await failures.attempt("account") { try plan.check(accounts: try node.store.accounts().map(\.description)) }
         // During a rolling update this pod may have the earlier plan.
         for step in plan.steps where set.planText == plan.text && !Task.isCancelled {
             await failures.attempt(step.name) { try await apply(step, lastDigest: record.digest(ofStep: step.name)) }
