@@ -10,10 +10,11 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, Callable
+from typing import Callable
 
 import pytest
 
+from s3_saver import KEPT, PREFIX, Saver, snapshot
 from support.audit import records
 from support.cluster import Cluster
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
@@ -26,10 +27,7 @@ from test_backups import drill, schedule
 
 pytestmark = pytest.mark.about("backups", "audit")
 
-# S3 signs such characters otherwise than other services do.
-PREFIX = "env=prod/a b+ü&"
 PART_BYTES = 8 << 20
-KEPT = 2
 
 
 @pytest.fixture(scope="module", params=STORES)
@@ -54,13 +52,6 @@ def gate(store: Store) -> Iterator[Gate]:
     made.end()
 
 
-def snapshot(*arguments: object, **environment: str) -> Any:
-    """What `conclave operator snapshot` prints."""
-    done = conclave("operator", "snapshot", *arguments, "--format", "json", **environment)
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
-
-
 def call_many(node: Node, operation: str, count: int, members: Callable[[int], dict]) -> None:
     def call(numbers: range) -> None:
         with node.connect(timeout=120) as connection:
@@ -80,57 +71,6 @@ def on(operation: str, weather: Weather) -> Weather:
 def is_transfer(request: Request) -> bool:
     """Not the look of a node for the first byte."""
     return request.operation == "GetObject" and request.headers["range"] != "bytes=0-0"
-
-
-class Saver:
-    """A node whose snapshots take two parts. It saves only when a test says so."""
-
-    def __init__(self, store: Store, folder: Path) -> None:
-        self.store, self.gate, self.bucket = store, Gate(store), store.new_bucket()
-        self.url, self.value = f"s3://{self.bucket}/{PREFIX}", new_value()
-        self.node = Node(folder, options=[*WATCHED, "--snapshot-url", f"{self.url}/", *self.gate.flags])
-
-    def begin(self) -> None:
-        self.node.init()
-        client = self.node.start().client()
-        client.create_secret(Name="app/db", SecretString=self.value)
-        for number in range(130):
-            client.create_secret(Name=f"large/{number}", SecretBinary=os.urandom(65_536))
-        self.save()
-
-    def fail(self, weather: Weather) -> str:
-        """Saves until that fails, and says why. The schedule then rests."""
-        self.gate.weather = weather
-        schedule(self.node, "--every", "1s", "--keep", KEPT)
-        return str(wait_for(lambda: schedule(self.node).get("save_failure"), 90, "a failure", every=0.1))
-
-    def calm(self) -> None:
-        self.gate.weather = Request.forward
-        self.store.write_credentials(self.store.secret)
-        schedule(self.node, "--every", "1d")
-
-    def save(self, weather: Weather = Request.forward) -> str:
-        """Exactly one snapshot: the store refuses the next. Gives its name."""
-        before, keys = self.names(), set()
-
-        def once(request: Request) -> Reply | None:
-            if request.operation == "CreateMultipartUpload":
-                keys.add(request.target)
-                if len(keys) > 1:
-                    return error(403, "OneIsEnough")
-            return weather(request)
-
-        assert "OneIsEnough" in self.fail(once)
-        self.calm()
-        [new] = set(self.names()) - set(before)
-        return new
-
-    def names(self) -> list[str]:
-        """Of its snapshots in the store, oldest first."""
-        return [key.removeprefix(f"{PREFIX}/") for key in self.store.keys(self.bucket, f"{PREFIX}/conclave-") if key.endswith("Z.snapshot")]
-
-    def listed(self) -> list[str]:
-        return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.gate.flags)["snapshots"])]
 
 
 @pytest.fixture(scope="module")

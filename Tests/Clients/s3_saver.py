@@ -1,0 +1,76 @@
+"""A node that saves its snapshots in S3, through a gate at which a test decides what the store answers."""
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from typing import Any
+
+from support.findings import WATCHED
+from support.node import Node, new_value
+from support.operator import conclave
+from support.s3 import Gate, Reply, Request, Store, Weather, error
+from support.waiting import wait_for
+from test_backups import schedule
+
+# S3 signs such characters otherwise than other services do.
+PREFIX = "env=prod/a b+ü&"
+KEPT = 2
+
+
+def snapshot(*arguments: object, **environment: str) -> Any:
+    """What `conclave operator snapshot` prints."""
+    done = conclave("operator", "snapshot", *arguments, "--format", "json", **environment)
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+class Saver:
+    """A node whose snapshots take two parts. It saves only when a test says so."""
+
+    def __init__(self, store: Store, folder: Path) -> None:
+        self.store, self.gate, self.bucket = store, Gate(store), store.new_bucket()
+        self.url, self.value = f"s3://{self.bucket}/{PREFIX}", new_value()
+        self.node = Node(folder, options=[*WATCHED, "--snapshot-url", f"{self.url}/", *self.gate.flags])
+
+    def begin(self) -> None:
+        self.node.init()
+        client = self.node.start().client()
+        client.create_secret(Name="app/db", SecretString=self.value)
+        for number in range(130):
+            client.create_secret(Name=f"large/{number}", SecretBinary=os.urandom(65_536))
+        self.save()
+
+    def fail(self, weather: Weather) -> str:
+        """Saves until that fails, and says why. The schedule then rests."""
+        self.gate.weather = weather
+        schedule(self.node, "--every", "1s", "--keep", KEPT)
+        return str(wait_for(lambda: schedule(self.node).get("save_failure"), 90, "a failure", every=0.1))
+
+    def calm(self) -> None:
+        self.gate.weather = Request.forward
+        self.store.write_credentials(self.store.secret)
+        schedule(self.node, "--every", "1d")
+
+    def save(self, weather: Weather = Request.forward) -> str:
+        """Exactly one snapshot: the store refuses the next. Gives its name."""
+        before, keys = self.names(), set()
+
+        def once(request: Request) -> Reply | None:
+            if request.operation == "CreateMultipartUpload":
+                keys.add(request.target)
+                if len(keys) > 1:
+                    return error(403, "OneIsEnough")
+            return weather(request)
+
+        assert "OneIsEnough" in self.fail(once)
+        self.calm()
+        [new] = set(self.names()) - set(before)
+        return new
+
+    def names(self) -> list[str]:
+        """Of its snapshots in the store, oldest first."""
+        return [key.removeprefix(f"{PREFIX}/") for key in self.store.keys(self.bucket, f"{PREFIX}/conclave-") if key.endswith("Z.snapshot")]
+
+    def listed(self) -> list[str]:
+        return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.gate.flags)["snapshots"])]
