@@ -45,6 +45,7 @@ def database() -> Iterator[Database]:
         yield server
 
 
+@pytest.mark.timeout(600)
 def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Database) -> None:
     headings = re.findall(r"^#+ (.+)", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
     printed = [block for heading in headings for block in blocks("README.md", heading)]

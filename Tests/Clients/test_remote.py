@@ -257,7 +257,10 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     reference = f"arn:aws:ssm:{node.region}:{number}:parameter/aws/reference/secretsmanager/{world.arns['prod/web']}"
     assert len({
         explain(world.ann.arn, "theirs"), explain(world.ann.arn + "x", "theirs"), explain("tenant", world.arns["prod/web"]),
-        explain("tenant", node.arn("none")), explain("root", reference, "ssm:GetParameter")}) == 1
+        explain("tenant", node.arn("none"))}) == 1
+    # As in the call itself, the name in a reference ends at its first colon: it reaches no secret of another account.
+    told = remote(node, tenant, "access", "explain", "--principal", "root", "--action", "ssm:GetParameter", "--resource", reference).stdout
+    assert f"secretsmanager:GetSecretValue on arn:aws:secretsmanager:{node.region}:{number}:secret:arn-" in told
 
 
 def test_only_the_clusters_account_sees_the_others(world):
