@@ -96,7 +96,7 @@ class TestValues:
 
     def test_another_sync_changes_nothing(self, release: Release, values: dict) -> None:
         def versions() -> tuple:
-            return release.pods(), release.kubectl("get secrets,configmaps,jobs --output=jsonpath='{..resourceVersion}'")
+            return release.pods(), release.kubectl("get secrets,configmaps,jobs --output=jsonpath='{.items[*].metadata.resourceVersion}'")
 
         before = versions()
         sync(release, values)
