@@ -445,16 +445,16 @@ def test_the_agent_leaves_nodes_that_hang(pod, cluster, tmp_path):
 
 
 def test_the_probe_of_the_manual_passes_once_the_files_are_there(start, pod, cluster, tmp_path):
-    manual = (Path(__file__).parents[2] / "docs/use/agent.md").read_text()
+    manual = (Path(__file__).parents[2] / "docs/use/pods.md").read_text()
     program, *words = manual.split("startupProbe: {exec: {command: [")[1].split("]")[0].replace("/run/agent", str(tmp_path)).split(", ")
     assert program == "conclave"
 
     def probe() -> subprocess.CompletedProcess:
         return subprocess.run([executable(), *words], env={}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
 
-    start(pod, "--secret", f"prod/db={tmp_path}/db")
+    start(pod, "--secret", f"prod/db={tmp_path}/password")
     early = probe()
-    assert early.returncode == 1 and f"'{tmp_path}/db' is not ready" in early.stderr
+    assert early.returncode == 1 and f"'{tmp_path}/password' is not ready" in early.stderr
     put(cluster, "prod/db", "pl41n-db")
-    wait_until_it_holds(tmp_path / "db", "pl41n-db")
+    wait_until_it_holds(tmp_path / "password", "pl41n-db")
     assert probe().returncode == 0

@@ -155,11 +155,15 @@ def test_a_refresh_that_finds_no_change_writes_nothing_to_the_log(store: Store) 
         admin.tag_resource(SecretId=read, Tags=listed({"mark": str(time.monotonic())}))
         return metrics(store.node)["conclave_raft_commit_index"]
 
+    def entries_of_a_refresh() -> float:
+        before = last_entry()
+        refresh()
+        return last_entry() - before - 1
+
     refresh()
     refresh()
-    before = last_entry()
-    refresh()
-    assert last_entry() == before + 1, "more than the mark is in the log"
+    # A young node has entries of its own to write. A refresh that writes would write each time.
+    assert any(entries_of_a_refresh() == 0 for _ in range(5))
 
 
 def test_an_external_secret_reads_versions_and_tags(store: Store) -> None:
