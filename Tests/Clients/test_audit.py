@@ -163,7 +163,9 @@ def test_a_parameters_records_name_its_versions_and_never_a_value(node):
     assert [record["responseElements"] for record in found[:3]] == [{"version": 1}, {"version": 2}, {"version": 1}]
     # Without decryption nobody has seen the value.
     assert [one.get("versionsRead") for one in data[3:6]] == [["1"], None, ["1", "2"]]
-    assert (found[0]["requestParameters"], data[0]["tag"]) == ({"name": name, "type": "String"}, "team=blue")
+    # Every member named Value is withheld from the request's parameters, also that of a tag.
+    assert found[0]["requestParameters"] == {"name": name, "type": "String", "tags": [{"key": "team", "value": None}]}
+    assert data[0]["tag"] == "team=blue"
     assert_not_stored(node, *values)
 
 

@@ -157,6 +157,7 @@ def test_so_do_roles_policies_keys_and_functions(quiet, accounts):
 
 
 @pytest.mark.timeout(900)
+@LONG
 def test_pages_have_each_alias_key_and_grant_once(accounts):
     account = accounts[0]
     for operation, member, name, members in (
