@@ -476,4 +476,5 @@ def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Nod
     drilling = growth_until("restored the newest snapshot as a test")
     [saved] = snapshot("list", "--data-dir", node.data)["snapshots"]
     print(f"{count} secrets, {saved['bytes'] >> 20} MiB in {seconds:.0f} s: {saving >> 20} MiB more to save, {drilling >> 20} MiB to drill")
-    assert saving < 96 << 20 < saved["bytes"]
+    # Far more than one part: the allocator keeps freed parts for each thread.
+    assert max(saving, drilling) < 192 << 20 < saved["bytes"]
