@@ -32,7 +32,7 @@ class Writer(threading.Thread):
     """Writes without pause while the node lives, and keeps a journal of every write that was acknowledged.
 
     `acknowledged`: secret name -> list of (version id, value), in order. A write without an answer may have happened
-    or not: it is kept as `doubtful` until the next acknowledged write of that secret.
+    or not. `doubtful` lists all such writes of a secret since its last acknowledged one: any of them may be current.
     """
 
     def __init__(self, node: Node, number: int) -> None:
@@ -77,7 +77,7 @@ class Writer(threading.Thread):
 
     def create(self, connection) -> None:
         name, token, value = f"w{self.number}/{os.urandom(8).hex()}", new_token(), new_value()
-        self.doubtful[name] = (token, value)
+        self.doubtful.setdefault(name, []).append((token, value))
         self.ask(connection, "CreateSecret", {"Name": name, "ClientRequestToken": token, "SecretString": value})
         self.acknowledged[name] = [(token, value)]
         self.doubtful.pop(name)
@@ -85,7 +85,7 @@ class Writer(threading.Thread):
 
     def put(self, connection) -> None:
         name, token, value = self.secret, new_token(), new_value()
-        self.doubtful[name] = (token, value)
+        self.doubtful.setdefault(name, []).append((token, value))
         self.ask(connection, "PutSecretValue", {"SecretId": name, "ClientRequestToken": token, "SecretString": value})
         self.acknowledged[name].append((token, value))
         self.doubtful.pop(name, None)
@@ -98,7 +98,7 @@ class Writer(threading.Thread):
 
 
 def verify(node: Node, writer: Writer, names) -> int:
-    """Every acknowledged version is there with its value, and the newest is current (or the one in doubt is)."""
+    """Every acknowledged version is there with its value, and the newest is current (or one in doubt is)."""
     checked = 0
     for name in names:
         journal = writer.acknowledged[name]
@@ -107,7 +107,7 @@ def verify(node: Node, writer: Writer, names) -> int:
             assert answer.status == 200, f"lost: version {token} of {name}: {answer.body!r}"
             assert answer.json["SecretString"] == value, f"version {token} of {name} has another value"
             checked += 1
-        allowed = [journal[-1]] + ([writer.doubtful[name]] if name in writer.doubtful else [])
+        allowed = [journal[-1], *writer.doubtful.get(name, [])]
         current = node.call("GetSecretValue", {"SecretId": name}).json
         assert (current["VersionId"], current["SecretString"]) in allowed, f"the newest write of {name} is not current"
         if writer.tags.get(name):
