@@ -23,6 +23,7 @@ package struct AgentCommands: AsyncParsableCommand {
 
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "run",
             abstract: "Run until SIGTERM or SIGINT. SIGHUP reads the configuration file and the templates again, and renews everything at once.",
             discussion: "Example:\n  conclave agent run --secret shop/db=/run/shop/db.json --listen none")
         @OptionGroup var identity: IdentityOptions
@@ -79,7 +80,7 @@ package struct AgentCommands: AsyncParsableCommand {
 
     struct Credentials: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print credentials once, as 'credential_process' of AWS's configuration file wants them.",
+            commandName: "credentials", abstract: "Print credentials once, as 'credential_process' of AWS's configuration file wants them.",
             discussion: "Example:\n  conclave agent credentials --config /etc/conclave/agent.yaml")
         /// A client waits for them.
         private static let attemptsMax = 3
@@ -109,6 +110,7 @@ package struct AgentCommands: AsyncParsableCommand {
 
     struct Ready: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "ready",
             abstract: "Exit with status 0 if the agent has written these files, else with 1: a startup probe for an image without a shell.",
             discussion: "Example:\n  conclave agent ready /run/shop/db.json")
 

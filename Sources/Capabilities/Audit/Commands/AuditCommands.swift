@@ -11,7 +11,7 @@ struct AuditCommands: AsyncParsableCommand {
 
     struct Search: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the newest records that match.",
+            commandName: "search", abstract: "Show the newest records that match.",
             discussion: "Example:\n  conclave audit search --secret 'prod/payments/*' --action GetSecretValue --since yesterday")
 
         @OptionGroup var options: LookOptions
@@ -39,7 +39,7 @@ struct AuditCommands: AsyncParsableCommand {
 
     struct Tail: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the last ten records that match, and new ones as they come.",
+            commandName: "tail", abstract: "Show the last ten records that match, and new ones as they come.",
             discussion: "Example:\n  conclave audit tail --outcome denied")
 
         @OptionGroup var options: LookOptions
@@ -71,7 +71,7 @@ struct AuditCommands: AsyncParsableCommand {
 
     struct Export: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print all records that match, oldest first, each as a line of CloudTrail's JSON.",
+            commandName: "export", abstract: "Print all records that match, oldest first, each as a line of CloudTrail's JSON.",
             discussion: "Example:\n  conclave audit export --since yesterday --until today > audit.jsonl")
 
         @OptionGroup var options: LookOptions

@@ -15,7 +15,7 @@ private struct Prices: Encodable {
 extension AuditCommands {
     struct Cost: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Count the calls of Secrets Manager by account and month, and say what AWS would have charged.",
+            commandName: "cost", abstract: "Count the calls of Secrets Manager by account and month, and say what AWS would have charged.",
             discussion: """
                 The command counts the calls that are still on record, and the secrets that still exist, each from the day of its creation.
 

@@ -8,7 +8,7 @@ internal import State
 extension AuditCommands {
     struct Repair: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Restore this node's damaged audit files from good ones on other nodes.",
+            commandName: "repair", abstract: "Restore this node's damaged audit files from good ones on other nodes.",
             discussion: """
                 The command repairs the node's trail and its copies of other nodes' trails, while the node runs. A damaged file is kept as \
                 *.damaged. Exit status 0: no damage is left on this node. 1: some is.

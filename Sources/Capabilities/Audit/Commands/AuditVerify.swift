@@ -8,6 +8,7 @@ internal import State
 extension AuditCommands {
     struct Verify: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "verify",
             abstract: "Check every record of every node and of every copy against its chain, and each chain against what the cluster knows of it.",
             discussion: """
                 Exit status 0: all is as it was written. 1: something is not. 2: not everything could be checked.

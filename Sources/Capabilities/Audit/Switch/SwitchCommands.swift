@@ -5,7 +5,7 @@ internal import Operator
 extension AuditCommands {
     struct On: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make every node put its calls on record, without a restart.",
+            commandName: "on", abstract: "Make every node put its calls on record, without a restart.",
             discussion: """
                 Run it on any node. A node with its own setting 'audit' keeps that setting, and the command names the node.
 
@@ -20,7 +20,7 @@ extension AuditCommands {
 
     struct Off: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make every node stop recording, without a restart. The records stay.",
+            commandName: "off", abstract: "Make every node stop recording, without a restart. The records stay.",
             discussion: """
                 Run it on any node. A node with its own setting 'audit' keeps that setting, and the command names the node.
 

@@ -54,7 +54,7 @@ struct ListSnapshots: Look {
 extension SnapshotCommands {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the scheduled snapshots, newest first.",
+            commandName: "list", abstract: "List the scheduled snapshots, newest first.",
             discussion: """
                 The node lists this cluster's snapshots in its snapshot-directory or under its snapshot-url, also from earlier schedules. With an \
                 address, the command itself lists the snapshots of all clusters there, and needs no node.

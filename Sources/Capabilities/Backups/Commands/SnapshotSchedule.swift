@@ -9,7 +9,7 @@ internal import Operator
 extension SnapshotCommands {
     struct Schedule: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Schedule snapshots, or show the schedule and its results.",
+            commandName: "schedule", abstract: "Schedule snapshots, or show the schedule and its results.",
             discussion: """
                 The leader saves snapshots to its snapshot-directory or snapshot-url, settings of 'conclave serve': name the same place on every \
                 node. Each snapshot is read back, and once a day the newest is restored as a test. Without an option the command shows the results.
@@ -48,7 +48,7 @@ extension SnapshotCommands {
 
     struct Drill: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Prove that the newest scheduled snapshot can be restored.",
+            commandName: "drill", abstract: "Prove that the newest scheduled snapshot can be restored.",
             discussion: """
                 The node restores it beside its data, compares every row with the file, opens every value, and deletes the copy. The cluster serves \
                 meanwhile, and records the time of the drill.

@@ -13,7 +13,7 @@ struct AccessCommands: AsyncParsableCommand {
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show whether a call would be allowed, what decides, and what would change the answer.",
+            commandName: "explain", abstract: "Show whether a call would be allowed, what decides, and what would change the answer.",
             discussion: """
                 The command decides as the cluster does for a real call, and changes nothing.
 

@@ -6,7 +6,7 @@ internal import CommandLine
 extension AccessCommands {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Allow a role, user or group to read or write some secrets.",
+            commandName: "grant", abstract: "Allow a role, user or group to read or write some secrets.",
             discussion: """
                 It adds a policy for these secrets and their KMS keys. Grants add up. None allows ListSecrets, which shows all names.
 
@@ -33,7 +33,7 @@ extension AccessCommands {
 
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove what 'conclave access grant' added with the same options.",
+            commandName: "revoke", abstract: "Remove what 'conclave access grant' added with the same options.",
             discussion: """
                 It then lists the other statements that may still allow reading any of these secrets.
 

@@ -5,7 +5,7 @@ internal import Operator
 extension AccessCommands {
     struct WhoCan: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List who can read or change a secret, and by which statement.",
+            commandName: "who-can", abstract: "List who can read or change a secret, and by which statement.",
             discussion: """
                 The command decides as the cluster does for real calls. A right that depends on the call's address, time or session is shown with \
                 "only if".

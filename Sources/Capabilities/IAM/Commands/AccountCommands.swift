@@ -11,7 +11,7 @@ struct AccountCommands: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Create an account and its first root key, which is shown once.",
+            commandName: "create", abstract: "Create an account and its first root key, which is shown once.",
             discussion: "Example:\n  conclave account create --name payments --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The account's number, 12 digits. Chosen at random if not given.")
@@ -24,7 +24,7 @@ struct AccountCommands: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the accounts with their names, states and root keys.",
+            commandName: "list", abstract: "Show the accounts with their names, states and root keys.",
             discussion: "Example:\n  conclave account list --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 
@@ -36,7 +36,7 @@ struct AccountCommands: AsyncParsableCommand {
 
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Disable an account: nobody can call with any of its keys. Its secrets stay.",
+            commandName: "disable", abstract: "Disable an account: nobody can call with any of its keys. Its secrets stay.",
             discussion: "Example:\n  conclave account disable 123456789012 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The account, 12 digits.")
@@ -50,7 +50,7 @@ struct AccountCommands: AsyncParsableCommand {
 
     struct Enable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Enable an account again. Its keys work as before.",
+            commandName: "enable", abstract: "Enable an account again. Its keys work as before.",
             discussion: "Example:\n  conclave account enable 123456789012 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The account, 12 digits.")

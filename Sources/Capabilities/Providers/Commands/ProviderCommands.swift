@@ -18,7 +18,7 @@ struct ProviderCommands: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the allowed providers, and their keys.", discussion: "Example:\n  conclave provider list")
+            commandName: "list", abstract: "Show the allowed providers, and their keys.", discussion: "Example:\n  conclave provider list")
         @OptionGroup var node: RunningNode
 
         func run() async throws {
@@ -31,7 +31,7 @@ struct ProviderCommands: AsyncParsableCommand {
 
     struct Allow: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Allow a provider, and fetch its keys now and from now on.",
+            commandName: "allow", abstract: "Allow a provider, and fetch its keys now and from now on.",
             discussion: """
                 The options replace the provider's earlier ones. If the keys cannot be fetched with them, nothing changes.
 
@@ -62,7 +62,7 @@ struct ProviderCommands: AsyncParsableCommand {
 
     struct Refresh: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Fetch a provider's keys now, from this node. A key that the provider has withdrawn stops working.",
+            commandName: "refresh", abstract: "Fetch a provider's keys now, from this node. A key that the provider has withdrawn stops working.",
             discussion: "Example:\n  conclave provider refresh https://gitlab.example.org")
         @OptionGroup var node: RunningNode
         @Argument(help: issuerHelp)
@@ -73,7 +73,7 @@ struct ProviderCommands: AsyncParsableCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stop calling a provider, and delete its fetched keys. Sessions that have begun go on.",
+            commandName: "remove", abstract: "Stop calling a provider, and delete its fetched keys. Sessions that have begun go on.",
             discussion: "Example:\n  conclave provider remove https://gitlab.example.org")
         @OptionGroup var node: RunningNode
         @Argument(help: issuerHelp)

@@ -11,7 +11,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show which region is home, and which accounts here follow it.",
+            commandName: "show", abstract: "Show which region is home, and which accounts here follow it.",
             discussion: "Example:\n  conclave region accounts show --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 
@@ -20,7 +20,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
     struct Share: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make this region the home of the accounts, and send them to a paired region.",
+            commandName: "share", abstract: "Make this region the home of the accounts, and send them to a paired region.",
             discussion: """
                 The region gets every access key, root keys too. With them its operators can read and change all secrets here.
 
@@ -39,7 +39,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
     struct Follow: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Replicate the accounts of a paired region here, read-only.",
+            commandName: "follow", abstract: "Replicate the accounts of a paired region here, read-only.",
             discussion: """
                 That region's keys then work here, for all secrets of their accounts. Nothing is lost: root keys stay, and an account that has users, roles or \
                 policies here stays as it is until 'replace'.
@@ -59,7 +59,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
     struct Replace: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Replace the identities that a contested account has here with those of the home region.",
+            commandName: "replace", abstract: "Replace the identities that a contested account has here with those of the home region.",
             discussion: "Example:\n  conclave region accounts replace 123456789012 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The account, 12 digits.")
@@ -80,7 +80,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
     struct Leave: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stop sending and receiving accounts. The accounts here stay as they are, and can be changed.",
+            commandName: "leave", abstract: "Stop sending and receiving accounts. The accounts here stay as they are, and can be changed.",
             discussion: "Example:\n  conclave region accounts leave --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 

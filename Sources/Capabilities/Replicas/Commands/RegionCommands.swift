@@ -16,11 +16,11 @@ struct RegionCommands: AsyncParsableCommand {
         ])
 
     struct Token: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Tokens that pair two regions.", subcommands: [Create.self])
+        static let configuration = CommandConfiguration(commandName: "token", abstract: "Tokens that pair two regions.", subcommands: [Create.self])
 
         struct Create: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                abstract: "Create a token that pairs one other cluster. The token is shown once.",
+                commandName: "create", abstract: "Create a token that pairs one other cluster. The token is shown once.",
                 discussion: """
                     Put the token into a file in the other region that only its owner can read, and run there:
                     conclave region add REGION --endpoint HOST:PORT --token-file FILE
@@ -39,7 +39,7 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pair this cluster with that of another region.",
+            commandName: "add", abstract: "Pair this cluster with that of another region.",
             discussion: """
                 Each side then knows the other's authority and addresses. Give the same command again if it was interrupted.
 
@@ -98,7 +98,7 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the paired regions and their replication lag.",
+            commandName: "list", abstract: "Show the paired regions and their replication lag.",
             discussion: "Example:\n  conclave region list --data-dir /var/lib/conclave")
         @OptionGroup var options: LookOptions
 
@@ -110,7 +110,7 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct Pause: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pause replication to a region until 'resume'. Changes are queued meanwhile.",
+            commandName: "pause", abstract: "Pause replication to a region until 'resume'. Changes are queued meanwhile.",
             discussion: "Example:\n  conclave region pause eu-west-1 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The region.")
@@ -124,7 +124,7 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Resume replication to a region, starting with the queued changes.",
+            commandName: "resume", abstract: "Resume replication to a region, starting with the queued changes.",
             discussion: "Example:\n  conclave region resume eu-west-1 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The region.")
@@ -138,6 +138,7 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct Rejoin: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "rejoin",
             abstract: "When this region is back after a loss: have its secrets and accounts follow the region that took them over.",
             discussion: """
                 The plan lists the secrets, their versions that never arrived there, and those that are removed here.
@@ -162,6 +163,7 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct Promote: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "promote",
             abstract: "After the loss of a region: take over its secrets that have replicas here, and the accounts if it was their home.",
             discussion: """
                 The other regions follow by themselves. For one secret, use StopReplicationToReplica.
@@ -182,7 +184,7 @@ struct RegionCommands: AsyncParsableCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "End the pairing with a region. Replication stops in both directions.",
+            commandName: "remove", abstract: "End the pairing with a region. Replication stops in both directions.",
             discussion: """
                 Replicas stay where they are, read-only until they are promoted. Run this command in the other region, too.
 

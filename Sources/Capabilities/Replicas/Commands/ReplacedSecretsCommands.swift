@@ -13,7 +13,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the secrets that can be restored, and until when.",
+            commandName: "list", abstract: "Show the secrets that can be restored, and until when.",
             discussion: "Example:\n  conclave region replaced list --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 
@@ -22,7 +22,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
 
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Restore one secret, with its ARN, versions, tags and policy.",
+            commandName: "restore", abstract: "Restore one secret, with its ARN, versions, tags and policy.",
             discussion: """
                 Its name must be free: remove the replica first, with RemoveRegionsFromReplication in the region of its primary.
 

@@ -13,7 +13,7 @@ package enum FunctionCommands {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the functions of the account.",
+            commandName: "list", abstract: "List the functions of the account.",
             discussion: "Example:\n  conclave function list")
         @OptionGroup var options: ClientOptions
 
@@ -33,7 +33,7 @@ package enum FunctionCommands {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delete a function, and the role that 'create' made for it.",
+            commandName: "delete", abstract: "Delete a function, and the role that 'create' made for it.",
             discussion: "Example:\n  conclave function delete shop-db")
         @Argument(help: "Name or ARN of the function.")
         var name: String

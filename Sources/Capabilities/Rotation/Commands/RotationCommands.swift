@@ -30,7 +30,7 @@ struct RotationCommands: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the secrets that are rotated, with the state of each rotation.",
+            commandName: "list", abstract: "List the secrets that are rotated, with the state of each rotation.",
             discussion: "Example:\n  conclave rotation list")
         @OptionGroup var options: ClientOptions
 
@@ -44,7 +44,7 @@ struct RotationCommands: AsyncParsableCommand {
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the steps of a secret's rotations, the last error and the next retry.",
+            commandName: "show", abstract: "Show the steps of a secret's rotations, the last error and the next retry.",
             discussion: "Example:\n  conclave rotation show shop/db")
         @OptionGroup var target: Target
 
@@ -53,7 +53,7 @@ struct RotationCommands: AsyncParsableCommand {
 
     struct Retry: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Retry a failed rotation now.",
+            commandName: "retry", abstract: "Retry a failed rotation now.",
             discussion: "Example:\n  conclave rotation retry shop/db")
         @OptionGroup var target: Target
 
@@ -62,7 +62,7 @@ struct RotationCommands: AsyncParsableCommand {
 
     struct Abandon: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Abandon a rotation, and remove AWSPENDING from its version.",
+            commandName: "abandon", abstract: "Abandon a rotation, and remove AWSPENDING from its version.",
             discussion: """
                 If setSecret has run, the database may have the new password. That password stays readable by the version's id.
 
@@ -76,7 +76,7 @@ struct RotationCommands: AsyncParsableCommand {
 
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Check permissions, runner, network and login, without changing a password.",
+            commandName: "check", abstract: "Check permissions, runner, network and login, without changing a password.",
             discussion: """
                 The function runs testSecret on a copy of the current value, or between two tries of a rotation that is failing. The command ends \
                 with status 0 if all is well.

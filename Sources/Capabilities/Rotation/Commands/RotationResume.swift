@@ -8,7 +8,7 @@ extension RotationCommands {
     /// For all accounts at once, so it is the operator's, and no call of the API.
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let a restored cluster rotate secrets and run functions again.",
+            commandName: "resume", abstract: "Let a restored cluster rotate secrets and run functions again.",
             discussion: """
                 A restored cluster begins with its rotations paused, because they would change the passwords that the original cluster serves. Run \
                 this on the machine of any node, when the restored cluster has taken the place of the original for good. What is due begins at once.

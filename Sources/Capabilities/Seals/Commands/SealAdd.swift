@@ -37,13 +37,13 @@ struct NewSeal: ParsableArguments {
 extension SealCommands {
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a seal. The running node tests the seal first.",
+            commandName: "add", abstract: "Add a seal. The running node tests the seal first.",
             subcommands: [File.self, Credential.self, Shares.self, KMS.self, TPM.self])
     }
 
     struct File: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "A file of 32 random bytes, for this node.",
+            commandName: "file", abstract: "A file of 32 random bytes, for this node.",
             discussion: "Example:\n  conclave operator seal add file /mnt/keys/seal.key --name outside --data-dir /var/lib/conclave")
         @Argument(help: "The key file. It is created if it does not exist.")
         var file: String
@@ -58,7 +58,7 @@ extension SealCommands {
 
     struct Credential: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "A credential of 32 random bytes that systemd gives to this node.",
+            commandName: "credential", abstract: "A credential of 32 random bytes that systemd gives to this node.",
             discussion: "Example:\n  conclave operator seal add credential conclave-seal --data-dir /var/lib/conclave")
         @Argument(help: "The credential's name in the unit's LoadCredentialEncrypted= or LoadCredential=.")
         var credential: String
@@ -116,7 +116,7 @@ extension SealCommands {
 
     struct Shares: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Key shares for people. A threshold of the shares opens any node and any later snapshot.",
+            commandName: "shares", abstract: "Key shares for people. A threshold of the shares opens any node and any later snapshot.",
             discussion: """
                 The command prints the shares once, one on each line, and stores them nowhere.
 

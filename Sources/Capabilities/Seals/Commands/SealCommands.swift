@@ -17,7 +17,7 @@ struct SealCommands: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the seals of this node and, while it is open, those of the others.",
+            commandName: "list", abstract: "Show the seals of this node and, while it is open, those of the others.",
             discussion: "Example:\n  conclave operator seal list --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 
@@ -34,7 +34,7 @@ struct SealCommands: ParsableCommand {
 
     struct Test: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Test whether seals would open this node, without a restart.",
+            commandName: "test", abstract: "Test whether seals would open this node, without a restart.",
             discussion: """
                 The exit status is 1 if a seal fails. Each share is checked separately, so a holder can test one share alone.
 
@@ -70,7 +70,7 @@ struct SealCommands: ParsableCommand {
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove a seal of this node, or one that all nodes share.",
+            commandName: "remove", abstract: "Remove a seal of this node, or one that all nodes share.",
             discussion: """
                 Another seal must open the node at this moment. If only shares remain, enter them.
 

@@ -5,7 +5,7 @@ internal import Operator
 extension SignInCommands {
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Test the provider's discovery, its keys and the settings, and print the redirect URL to register.",
+            commandName: "check", abstract: "Test the provider's discovery, its keys and the settings, and print the redirect URL to register.",
             discussion: """
                 The node calls the provider. To test the client's secret, it redeems an invented code, which the provider may log. The exit \
                 status is 1 if a check fails.

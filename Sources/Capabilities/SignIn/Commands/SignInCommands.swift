@@ -12,7 +12,7 @@ struct SignInCommands: AsyncParsableCommand {
 
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stop sign-in in this region, end all its sessions, and remove the settings.",
+            commandName: "disable", abstract: "Stop sign-in in this region, end all its sessions, and remove the settings.",
             discussion: "Trust policies stay as they are, and access keys keep working.\n\nExample:\n  conclave sign-in disable")
 
         @OptionGroup var node: RunningNode
@@ -24,7 +24,7 @@ struct SignInCommands: AsyncParsableCommand {
 
     struct End: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "End a person's sessions in this region, and the sessions derived from them.",
+            commandName: "end", abstract: "End a person's sessions in this region, and the sessions derived from them.",
             discussion: """
                 The person can sign in again, so disable their account at the provider first. The exit status is 0 also if they have no session.
 
@@ -49,6 +49,7 @@ struct SignInCommands: AsyncParsableCommand {
 
     struct Sessions: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "sessions",
             abstract: "List who is signed in to this region.", discussion: "Example:\n  conclave sign-in sessions alice@example.org")
 
         @OptionGroup var options: LookOptions

@@ -7,7 +7,7 @@ internal import Providers
 extension SignInCommands {
     struct Enable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Name the OpenID Connect provider through which people sign in to this region.",
+            commandName: "enable", abstract: "Name the OpenID Connect provider through which people sign in to this region.",
             discussion: """
                 The options replace all earlier settings. Another issuer or client ends all sessions, so the node first tests \
                 the discovery of an issuer that replaces another. 'conclave sign-in check' tests all settings. Nobody gets a role until a \

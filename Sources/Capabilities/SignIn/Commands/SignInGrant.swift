@@ -11,7 +11,7 @@ internal import NIOCore
 extension SignInCommands {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let a group, a person or a domain sign in to a role.",
+            commandName: "grant", abstract: "Let a group, a person or a domain sign in to a role.",
             discussion: """
                 It adds a statement to the role's trust policy. A role that does not exist is created, without rights.
 
@@ -53,7 +53,7 @@ extension SignInCommands {
 
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove what 'conclave sign-in grant' added to a role's trust policy.",
+            commandName: "revoke", abstract: "Remove what 'conclave sign-in grant' added to a role's trust policy.",
             discussion: """
                 Renewals fail from now on, and credentials expire within 15 minutes. 'conclave sign-in end' does not wait for that.
 

@@ -6,7 +6,7 @@ internal import Operator
 extension SignInCommands {
     struct Profile: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print the AWS profile to hand out to the people who sign in.",
+            commandName: "profile", abstract: "Print the AWS profile to hand out to the people who sign in.",
             discussion: """
                 They add it to ~/.aws/config. It has no secret. A second profile, NAME-tools, serves clients that do not know 'aws login'.
 

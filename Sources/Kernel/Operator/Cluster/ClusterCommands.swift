@@ -54,7 +54,7 @@ extension ClusterCommands {
 
     struct Members: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the ids and addresses of the members.",
+            commandName: "members", abstract: "List the ids and addresses of the members.",
             discussion: "Example:\n  conclave cluster members --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 
@@ -70,7 +70,7 @@ extension ClusterCommands {
     /// A container has no other program that could show the file.
     struct Authority: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the certificate of the cluster's authority, for clients to trust.",
+            commandName: "authority", abstract: "Show the certificate of the cluster's authority, for clients to trust.",
             discussion: "Example:\n  conclave cluster authority --data-dir /var/lib/conclave > ca.pem")
         @Option(help: "Directory of a node on this machine. (or CONCLAVE_DATA_DIR)")
         var dataDir: String?
@@ -79,11 +79,11 @@ extension ClusterCommands {
     }
 
     struct Token: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Tokens that let a node join.", subcommands: [Create.self])
+        static let configuration = CommandConfiguration(commandName: "token", abstract: "Tokens that let a node join.", subcommands: [Create.self])
 
         struct Create: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                abstract: "Create a token that lets one node join. The token is shown once.",
+                commandName: "create", abstract: "Create a token that lets one node join. The token is shown once.",
                 discussion: """
                     Give the token to the new node in the environment variable \(Variables.joinToken) or in a file that only its owner can read.
 
@@ -102,7 +102,7 @@ extension ClusterCommands {
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print the commands that add a node.",
+            commandName: "add", abstract: "Print the commands that add a node.",
             discussion: "Example:\n  conclave cluster add --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 
@@ -135,7 +135,7 @@ extension ClusterCommands {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove a node from the cluster permanently.",
+            commandName: "remove", abstract: "Remove a node from the cluster permanently.",
             discussion: """
                 A leader transfers the leadership first. A removed node cannot rejoin under its old identity.
 
@@ -154,7 +154,7 @@ extension ClusterCommands {
 
     struct Replace: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Replace a lost node with a node that has joined.",
+            commandName: "replace", abstract: "Replace a lost node with a node that has joined.",
             discussion: "Example:\n  conclave cluster replace --node 3 --with 4 --data-dir /var/lib/conclave")
         @OptionGroup var running: RunningNode
         @Option(name: .customLong("node"), help: "The id of the lost node.")

@@ -6,7 +6,7 @@ internal import State
 extension ClusterCommands {
     struct Upgrade: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the state of an upgrade; hold the upgrade, or finish it.",
+            commandName: "upgrade", abstract: "Show the state of an upgrade; hold the upgrade, or finish it.",
             discussion: """
                 Nodes of this release and of the one before run together. The upgrade finishes by itself when every node runs the new release; after that \
                 no node can roll back. After --hold the upgrade waits for --activate. Give --hold before you upgrade the last node.

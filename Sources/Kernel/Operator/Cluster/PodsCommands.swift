@@ -61,12 +61,12 @@ extension ClusterCommands {
     /// `conclave cluster pods`: pods of Kubernetes join without an operator.
     struct Pods: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let pods join by the tokens of their service account, or show whose pods may.",
+            commandName: "pods", abstract: "Let pods join by the tokens of their service account, or show whose pods may.",
             subcommands: [Show.self, Trust.self, Distrust.self], defaultSubcommand: Show.self)
 
         struct Show: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                abstract: "Show whose pods may join.",
+                commandName: "show", abstract: "Show whose pods may join.",
                 discussion: "Example:\n  conclave cluster pods show --data-dir /var/lib/conclave")
             @OptionGroup var node: RunningNode
 
@@ -93,7 +93,7 @@ extension ClusterCommands {
 
         struct Trust: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                abstract: "Let the pods of a service account join.",
+                commandName: "trust", abstract: "Let the pods of a service account join.",
                 discussion: """
                     Run this in a pod that is a node. The command reads that pod's token: other pods may join from then on if they have a token of the same issuer, \
                     audience and service account. Without a key set, nodes fetch the issuer's keys: run 'conclave provider allow' first.
@@ -129,7 +129,7 @@ extension ClusterCommands {
 
         struct Distrust: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                abstract: "Stop letting pods join by their tokens. Pods that have joined stay.",
+                commandName: "distrust", abstract: "Stop letting pods join by their tokens. Pods that have joined stay.",
                 discussion: "Example:\n  conclave cluster pods distrust --data-dir /var/lib/conclave")
             @OptionGroup var node: RunningNode
 

@@ -42,7 +42,7 @@ extension ClusterCommands {
     /// `conclave cluster account`: whose callers see the whole cluster over the API.
     struct Account: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Name the account whose callers may look at the whole cluster over the API.",
+            commandName: "account", abstract: "Name the account whose callers may look at the whole cluster over the API.",
             discussion: """
                 Its callers still need the right of each command. They gain no right to a value, and none to change anything.
 
@@ -53,7 +53,7 @@ extension ClusterCommands {
 
         struct Show: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                abstract: "Show the cluster's account.", discussion: "Example:\n  conclave cluster account show")
+                commandName: "show", abstract: "Show the cluster's account.", discussion: "Example:\n  conclave cluster account show")
             @OptionGroup var node: RunningNode
 
             func run() async throws { try ask(.show, node) }
@@ -72,6 +72,7 @@ extension ClusterCommands {
 
         struct Unset: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
+                commandName: "unset",
                 abstract: "Let every caller see its own account only.", discussion: "Example:\n  conclave cluster account unset")
             @OptionGroup var node: RunningNode
 
