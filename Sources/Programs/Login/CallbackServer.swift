@@ -8,10 +8,16 @@ struct CallbackServer {
     fileprivate static let path = "/oauth/callback"
     private static let patienceMinutes: Int64 = 10
 
-    private let channel: any Channel
+    let channel: any Channel
     private let promise: EventLoopPromise<AuthorizationAnswer>
+    /// Stored, since redeeming the code needs it after the channel has closed and lost its address.
+    let url: String
 
-    var url: String { "http://127.0.0.1:\(channel.localAddress?.port ?? 0)\(Self.path)" }
+    private init(channel: any Channel, promise: EventLoopPromise<AuthorizationAnswer>) {
+        self.channel = channel
+        self.promise = promise
+        url = "http://127.0.0.1:\(channel.localAddress?.port ?? 0)\(Self.path)"
+    }
 
     static func start(state: String) async throws(CommandFailure) -> CallbackServer {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
