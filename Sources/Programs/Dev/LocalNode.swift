@@ -67,13 +67,13 @@ struct LocalNode: Sendable {
     /// Gives it addresses: those that it had, as far as nobody else has taken them.
     func chooseAddresses(_ ports: inout LocalPorts) throws(CommandFailure) {
         for listener in Listener.allCases {
-            if let port = port(listener), LocalPorts.isFree(port) { continue }
+            if let port = port(listener), LocalPorts.reserve(port) { continue }
             try TextFile.write("127.0.0.1:\(try ports.take(from: listener.firstPort))\n", to: "\(folder)/\(listener.rawValue)")
         }
     }
 
     /// Whether the others can find it where it was.
-    var keepsPeerAddress: Bool { port(.peers).map(LocalPorts.isFree) ?? false }
+    var keepsPeerAddress: Bool { port(.peers).map(LocalPorts.reserve) ?? false }
 
     // MARK: Its process
 

@@ -1,10 +1,14 @@
 internal import CommandLine
 internal import Glibc
+internal import Synchronization
 
 /// TCP ports of 127.0.0.1, for nodes that are stopped and started again.
 ///
 /// All are below the range from which the system gives ports to outgoing connections (32768 and up), so that a port stays free while its node is down.
 struct LocalPorts {
+    /// The ports that this process has reserved.
+    private static let reserved = Mutex<Set<Int>>([])
+
     /// Ports that belong to nodes, whether they run or not.
     private var taken: Set<Int>
 
@@ -12,27 +16,58 @@ struct LocalPorts {
 
     /// - Returns: The first port from `first` on that is free and no node's.
     mutating func take(from first: Int) throws(CommandFailure) -> Int {
-        guard let port = (first..<32_768).first(where: { !taken.contains($0) && Self.isFree($0) }) else {
+        guard let port = (first..<32_768).first(where: { !taken.contains($0) && Self.reserve($0) }) else {
             throw CommandFailure(description: "no port of 127.0.0.1 from \(first) to 32767 is free")
         }
         taken.insert(port)
         return port
     }
 
-    /// Whether a node could listen there now.
-    static func isFree(_ port: Int) -> Bool {
-        let probe = socket(AF_INET, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)
-        guard probe >= 0 else { return false }
-        defer { close(probe) }
-        // As servers do: connections that have ended keep a port for a minute.
-        var yes: CInt = 1
-        setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
+    /// Keeps every other `conclave dev` from choosing `port` until this process ends, since a node binds its port only later.
+    ///
+    /// - Returns: Whether a node of this process can listen there now.
+    static func reserve(_ port: Int) -> Bool {
+        reserved.withLock { reserved in
+            if reserved.contains(port) { return isFree(port) }
+            guard let lock = lock(port) else { return false }
+            guard isFree(port) else {
+                close(lock)
+                return false
+            }
+            reserved.insert(port)
+            return true
+        }
+    }
+
+    /// The lock is an abstract socket: like the port, it belongs to the network namespace, and it ends with its process (unix(7)).
+    private static func lock(_ port: Int) -> CInt? {
+        var address = sockaddr_un()
+        address.sun_family = sa_family_t(AF_UNIX)
+        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: "\0conclave-dev-port-\(port)".utf8) }
+        return boundSocket(AF_UNIX, address)
+    }
+
+    private static func isFree(_ port: Int) -> Bool {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = in_port_t(port).bigEndian
         address.sin_addr.s_addr = inet_addr("127.0.0.1")
-        return withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(probe, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) }
-        } == 0
+        guard let probe = boundSocket(AF_INET, address) else { return false }
+        close(probe)
+        return true
+    }
+
+    private static func boundSocket(_ family: CInt, _ address: some BitwiseCopyable) -> CInt? {
+        let descriptor = socket(family, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)
+        guard descriptor >= 0 else { return nil }
+        // As servers do: connections that have ended keep a port for a minute.
+        var yes: CInt = 1
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
+        let status = withUnsafeBytes(of: address) { bind(descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count)) }
+        guard status == 0 else {
+            close(descriptor)
+            return nil
+        }
+        return descriptor
     }
 }
