@@ -39,7 +39,7 @@ struct NodeProcess {
         directory = DataDirectory(path: settings.dataDirectory)
         let level = settings.logLevel
         logger = Logger(label: "conclave") { _ in JSONLogHandler(logLevel: level) }
-        findings = FindingBoard(logger: logger)
+        findings = FindingBoard(logger: logger, graceMax: settings.takesShortSchedules ? .seconds(3) : nil)
     }
 
     /// Opens the data, serves until a signal asks for the stop, and closes the data.

@@ -38,6 +38,13 @@ struct FindingTests {
         #expect(note([], in: &ledger, at: 26) == [.ends])
     }
 
+    @Test("a limit shortens long grace periods and leaves short ones")
+    func shortenedGrace() {
+        var ledger = FindingLedger(graceMax: .seconds(3))
+        let found = [finding("long", grace: 10), finding("short", grace: 1)]
+        #expect((0...3).map { note(found, in: &ledger, at: $0) } == [[], [.begins], [], [.begins]])
+    }
+
     @Test("confidential findings are logged as one count")
     func confidential() {
         var ledger = FindingLedger()

@@ -10,12 +10,17 @@ package final class FindingBoard: Sendable {
     private let ledgers = Mutex<[String: FindingLedger]>([:])
     private let complete = Atomic(false)
     private let logger: Logger
+    private let graceMax: Swift.Duration?
 
-    package init(logger: Logger) { self.logger = logger }
+    /// - Parameter graceMax: Shortens every longer grace period, so that trials need not wait for a finding.
+    package init(logger: Logger, graceMax: Swift.Duration? = nil) {
+        self.logger = logger
+        self.graceMax = graceMax
+    }
 
     /// Replaces what a check has found before.
     package func note(_ found: [Finding], by check: String, at time: Timestamp) {
-        for change in ledgers.withLock({ $0[check, default: FindingLedger()].note(found, at: .now, time: time) }) { log(change) }
+        for change in ledgers.withLock({ $0[check, default: FindingLedger(graceMax: graceMax)].note(found, at: .now, time: time) }) { log(change) }
     }
 
     /// Whether every check has had its first round. Before that, an empty list does not mean that all is well.

@@ -23,9 +23,13 @@ struct FindingLedger: Sendable {
         let identity: Finding.Identity?
     }
 
+    private let graceMax: Swift.Duration?
     private var firstSeen: [Finding.Identity: Sighting] = [:]
     /// Worst first.
     private(set) var shown: [Finding] = []
+
+    /// - Parameter graceMax: Shortens every longer grace period.
+    init(graceMax: Swift.Duration? = nil) { self.graceMax = graceMax }
 
     /// - Parameters:
     ///   - instant: Measures grace periods, so that a clock that is set does not.
@@ -34,7 +38,7 @@ struct FindingLedger: Sendable {
         let (found, before) = (found.merged.bounded, shown)
         let now = Sighting(instant: instant, time: time)
         firstSeen = Dictionary(found.map { ($0.identity, firstSeen[$0.identity] ?? now) }) { first, _ in first }
-        shown = found.filter { instant - (firstSeen[$0.identity] ?? now).instant >= $0.grace }.map { finding in
+        shown = found.filter { instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, graceMax ?? $0.grace) }.map { finding in
             var finding = finding
             finding.since = finding.since ?? beginning(of: finding)
             return finding

@@ -1,0 +1,54 @@
+import Testing
+
+@testable import Node
+@testable import Operator
+@testable import State
+
+@Suite("Findings on the cluster's nodes")
+struct ClusterFindingsTests {
+    /// Returns the findings of three healthy nodes after `change`, each as its severity and code.
+    private func findings(_ change: (inout ClusterStatus) -> Void = { _ in }) -> [String] {
+        let level = FeatureLevel.newest.rawValue
+        let nodes = (1...3 as ClosedRange<UInt64>).map { id in
+            ClusterStatus.Row(
+                id: id, peerAddress: "node-\(id):8444", apiAddress: "node-\(id):8443", role: id == 1 ? "leader" : "follower", leader: 1, voter: true,
+                applied: 100, certificateDays: 3, version: "0.9.0", levelMax: level, state: "active")
+        }
+        var status = ClusterStatus(
+            clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy, toleratedLosses: 1, level: level)
+        change(&status)
+        return ClusterFindings(status, dueIndex: 100).all.map { "\($0.severity.rawValue) \($0.code)" }
+    }
+
+    @Test func `a healthy cluster has none`() { #expect(findings() == []) }
+
+    @Test func `a cluster that cannot serve is critical`() {
+        #expect(findings { $0.health = .noQuorum } == ["critical no-majority"])
+        #expect(findings { $0.leader = nil } == ["critical no-leader"])
+        #expect(findings { $0.toleratedLosses = 0 } == ["advice no-spare-node"])
+    }
+
+    @Test func `each fault of a node has its finding`() {
+        #expect(findings { $0.nodes[1].role = "unreachable" } == ["warning node-unreachable"])
+        #expect(findings { $0.nodes[1].state = "leaving" } == ["warning node-leaving"])
+        #expect(findings { $0.nodes[1].applied = 99 } == ["warning node-lagging"])
+        #expect(findings { $0.nodes[1].diskLow = true } == ["critical disk-low"])
+        #expect(findings { $0.nodes[1].certificateDays = 2 } == ["critical node-certificate-expiring"])
+        #expect(findings { $0.nodes[1].clock = ClockVerdict.wrong.rawValue } == ["critical clock-wrong"])
+        #expect(findings { $0.nodes[1].clock = ClockVerdict.disputed.rawValue } == ["critical clocks-disputed"])
+    }
+
+    @Test func `a sealed node is not called unreachable`() {
+        let found = findings {
+            $0.nodes[1].role = "unreachable"
+            $0.nodes[1].sealed = true
+        }
+        #expect(found == ["warning node-sealed"])
+    }
+
+    @Test func `an upgrade is a warning only while its features are off`() {
+        #expect(findings { $0.level = 7 } == ["warning upgrade-unfinished"])
+        #expect(findings { $0.nodes[1].version = "0.9.1" } == ["advice upgrade-unfinished"])
+        #expect(findings { $0.upgradeHeld = true } == ["advice upgrade-held"])
+    }
+}
