@@ -5,7 +5,7 @@ import PackageDescription
 let isFuzzing = Context.environment["CONCLAVE_FUZZING"] != nil
 let forFuzzer: [SwiftSetting] = isFuzzing ? [.define("CONCLAVE_FUZZING"), .unsafeFlags(["-sanitize=fuzzer"])] : []
 
-/// For `./Cluster/up`: one call of `swift build` then makes both executables and nothing else.
+/// For the scripts' release build: one call of `swift build` then makes both executables and nothing else.
 let isProductsOnly = Context.environment["CONCLAVE_PRODUCTS_ONLY"] != nil
 
 /// No warning is left standing with the compiler that CI uses. A new warning of a later compiler must not stop a user's build.
@@ -35,6 +35,9 @@ let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .rele
 /// Targets that only parse commands, wait and print. Without the optimizer they compile in a fraction of the time.
 let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
+/// Targets that the simulator and the checkers spend their time in. Their debug build is optimized, and keeps its assertions.
+let simulated: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
@@ -42,6 +45,12 @@ let nioEmbedded: Target.Dependency = .product(name: "NIOEmbedded", package: "swi
 let nioTLS: Target.Dependency = .product(name: "NIOTLS", package: "swift-nio")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let argumentParser: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
+
+/// SwiftPM warns of a pinned package that no target names. The condition keeps these out of the build, except as far as NIO needs them.
+let onlyPinned: [Target.Dependency] = [
+    .product(name: "Atomics", package: "swift-atomics", condition: .when(platforms: [.windows])),
+    .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.windows])),
+]
 
 // A target names what it stands on directly, and gets what those stand on. `Tests/modules.py` checks the imports against docs/develop/architecture.md.
 
@@ -67,11 +76,15 @@ func folder(_ path: String, _ targets: [Target]) -> [Target] {
 let package = Package(
     name: "conclave",
     products: [.executable(name: "conclave", targets: ["conclave"]), .executable(name: "conclave-database", targets: ["conclave-database"])],
+    // Exact versions, so that every build has the code that a release has.
     dependencies: [
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-        .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
+        .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
+        .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
+        .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
+        // NIO's own dependencies.
+        .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
+        .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
+        .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
     ],
     targets: [
         // The system, bytes, files and threads. Generic functions of the hot path are `public`: the compiler specialises none that is `package`
@@ -81,14 +94,16 @@ let package = Package(
             .target(name: "CChecksum"),
             .target(name: "CLinux"),
             .target(name: "CLMDB", linkerSettings: [.linkedLibrary("lmdb")]),
-            .systemLibrary(name: "CPostgreSQL"),
-            .systemLibrary(name: "CMariaDB"),
             .target(name: "CPCRE2", linkerSettings: [.linkedLibrary(":libpcre2-8.a")]),
-            .target(name: "CZlib", linkerSettings: [.linkedLibrary(":libz.a")]),
-            .target(name: "CZstd", linkerSettings: [.linkedLibrary(":libzstd.a")]),
+            .systemLibrary(name: "CPostgreSQL", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
+            .systemLibrary(name: "CMariaDB", pkgConfig: "libmariadb", providers: [.apt(["libmariadb-dev"])]),
+            // No `pkgConfig`, whose flags would link the shared libraries. Every C module names its package in an `#error`, too.
+            .systemLibrary(name: "CYAML", providers: [.apt(["libyaml-dev"])]),
+            .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
+            .systemLibrary(name: "CZstd", providers: [.apt(["libzstd-dev"])]),
             module("Threads", on: ["CLinux"]),
             module("Files"),
-            module("ByteCodec", spans),
+            module("ByteCodec", spans + simulated),
             module("Telemetry"),
             module("LMDB", on: ["CLMDB", "Threads"], spans),
             module("Encodings", on: ["ByteCodec"], spans),
@@ -96,15 +111,15 @@ let package = Package(
             module("TLS", on: ["Crypto", nioTLS], spans),
             module("JSON", on: ["Crypto", nioCore]),
             module("HTTPServer", on: ["TLS", logging]),
-            module("CommandLine", on: ["Crypto", "Files", "Telemetry", "Yams", argumentParser, logging, nioCore], small),
+            module("CommandLine", on: ["CYAML", "Crypto", "Files", "Telemetry", argumentParser, logging, nioCore], small),
             module("Processes", on: ["CLinux", "CommandLine", "JSON"], small),
         ]),
 
         // How nodes agree.
         folder("Sources/Engine", [
-            module("Raft", plantedFaults),
-            module("WriteAheadLog", on: ["ByteCodec", "CChecksum", "Raft", "Telemetry", "Threads"], plantedFaults),
-            module("Requests", on: ["Raft"], plantedFaults),
+            module("Raft", plantedFaults + simulated),
+            module("WriteAheadLog", on: ["ByteCodec", "CChecksum", "Raft", "Telemetry", "Threads"], plantedFaults + simulated),
+            module("Requests", on: ["Raft"], plantedFaults + simulated),
         ]),
 
         // Keys, and the audit trail's records and files.
@@ -164,7 +179,7 @@ let package = Package(
             program(
                 "conclave", on: ["Agent", "Backups", "Console", "Dev", "Everyday", "Explain", "Import", "Kubernetes", "Launcher", "Login", "Watch"], unoptimized),
             // A program of its own, so that no node links a database's library.
-            program("conclave-database", on: ["CMariaDB", "COpenSSL", "CPostgreSQL"], unoptimized),
+            program("conclave-database", on: ["CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
         ]),
 
         // What breaks, and what notices; none of it ships.
@@ -172,10 +187,10 @@ let package = Package(
             module("SeededRandom"),
             module("MemoryLog", on: ["State"]),
             module("IdentityProvider", on: ["Access"]),
-            module("SimulatedDisk", on: ["WriteAheadLog"]),
-            module("Linearizability"),
-            module("Exploration", on: ["Raft"], plantedFaults),
-            module("Simulation", on: ["Linearizability", "Requests", "SeededRandom", "SimulatedDisk"], plantedFaults),
+            module("SimulatedDisk", on: ["WriteAheadLog"], simulated),
+            module("Linearizability", simulated),
+            module("Exploration", on: ["Raft"], plantedFaults + simulated),
+            module("Simulation", on: ["Linearizability", "Requests", "SeededRandom", "SimulatedDisk"], plantedFaults + simulated),
             program("conclave-sim", on: ["Simulation", argumentParser], plantedFaults),
             program("conclave-check", on: ["Linearizability", argumentParser]),
             program("conclave-bench", on: ["Replicas"], path: "Benchmarks/Consensus"),
@@ -183,19 +198,21 @@ let package = Package(
 
         // Fixtures that several test targets share. They are test targets themselves, because only those may use `@testable import`.
         folder("Tests/Support", [
+            .target(name: "CTestConcurrency"),
             tests("HTTPSupport", on: ["API", nioEmbedded]),
             tests("StateSupport", on: ["MemoryLog", "SeededRandom", "conclave"]),
             tests("APISupport", on: ["HTTPSupport", "MemoryLog", "conclave"]),
         ]),
 
         folder("Tests/Base", [
-            tests("ThreadsTests", on: ["Threads"]),
+            tests("ThreadsTests", on: ["CTestConcurrency", "Threads"]),
             tests("FilesTests", on: ["Files"]),
             tests("TelemetryTests", on: ["Telemetry"]),
             tests("LMDBTests", on: ["LMDB", "SeededRandom"], spans),
             tests("EncodingsTests", on: ["Encodings"]),
             tests("CryptoTests", on: ["TLS"], spans),
             tests("TLSTests", on: ["SeededRandom", "TLS", nioEmbedded], spans),
+            tests("CommandLineTests", on: ["CommandLine"]),
             tests("JSONTests", on: ["HTTPSupport", "SeededRandom"]),
             tests("HTTPServerTests", on: ["HTTPSupport", "SeededRandom"]),
         ]),
@@ -246,6 +263,7 @@ let package = Package(
             tests("AgentTests", on: ["Agent"]),
             tests("RunnerTests", on: ["Runner"]),
             tests("ImportTests", on: ["Import"]),
+            tests("LoginTests", on: ["Login"]),
             tests("LauncherTests", on: ["Launcher"]),
             tests("ConclaveTests", on: ["conclave"]),
         ]),
@@ -253,7 +271,7 @@ let package = Package(
         folder("Tests/Proof", [
             tests("SimulatedDiskTests", on: ["SeededRandom", "SimulatedDisk"]),
             tests("LinearizabilityTests", on: ["Linearizability", "SeededRandom"]),
-            tests("ExplorationTests", on: ["Exploration"], plantedFaults),
+            tests("ExplorationTests", on: ["Exploration", "SeededRandom"], plantedFaults),
             tests("SimulationTests", on: ["Simulation"], plantedFaults),
             tests("ConclaveCheckTests", on: ["conclave-check"]),
             tests("FuzzTests", on: ["IdentityProvider", "conclave"]),

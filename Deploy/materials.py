@@ -13,10 +13,9 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[1]
 
 
-def listed() -> dict[str, tuple[str, str]]:
-    """Version and licence of each package, as packages.txt has them."""
-    rows = [line.split(maxsplit=2) for line in (ROOT / "Deploy" / "packages.txt").read_text().splitlines() if not line.startswith("#")]
-    return {name: (version, licence) for name, version, licence in rows}
+def listed() -> dict[str, str]:
+    """The licence of each package, as packages.txt has it."""
+    return dict(line.split(maxsplit=1) for line in (ROOT / "Deploy" / "packages.txt").read_text().splitlines() if not line.startswith("#"))
 
 
 def resolved() -> dict[str, str]:
@@ -33,17 +32,18 @@ def bill(version: str, swift: str) -> dict[str, Any]:
     (zlib,) = re.findall(r'#define ZLIB_VERSION "(.+)"', Path("/usr/include/zlib.h").read_text())
     zstd = ".".join(re.findall(r"#define ZSTD_VERSION_(?:MAJOR|MINOR|RELEASE) +(\d+)", Path("/usr/include/zstd.h").read_text()))
     pcre2 = ".".join(re.findall(r"#define PCRE2_(?:MAJOR|MINOR) +(\d+)", Path("/usr/include/pcre2.h").read_text()))
+    (yaml,) = re.findall(r"Version: (.+)", next(Path("/usr/lib").glob("*/pkgconfig/yaml-0.1.pc")).read_text())
     runtime = [
+        {**component("libyaml", yaml, "MIT", ""), "purl": f"pkg:generic/libyaml@{yaml}"},
         {**component("pcre2", pcre2, "BSD-3-Clause WITH PCRE2-exception", ""), "purl": f"pkg:generic/pcre2@{pcre2}"},
         {**component("zlib", zlib, "Zlib", ""), "purl": f"pkg:generic/zlib@{zlib}"},
         {**component("zstd", zstd, "BSD-3-Clause", ""), "purl": f"pkg:generic/zstd@{zstd}"},
         component("swift", swift, "Apache-2.0 WITH Swift-exception", "github.com/swiftlang/swift"),
-        component("swift-foundation-icu", swift, "Unicode-3.0", "github.com/swiftlang/swift-foundation-icu"),
     ]
     return {
         "bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
         "metadata": {"component": {"type": "application", "name": "conclave", "version": version, "licenses": [{"expression": "Apache-2.0"}]}},
-        "components": [component(name, *row, f"github.com/{name}") for name, row in listed().items()] + runtime,
+        "components": [component(name, resolved()[name], licence, f"github.com/{name}") for name, licence in listed().items()] + runtime,
     }
 
 
@@ -53,15 +53,14 @@ def licences() -> str:
     for name in listed():
         checkout = ROOT / ".build" / "checkouts" / name.split("/")[1]
         texts += [f"{name}: {file.name}\n\n{file.read_text()}" for kind in ("LICENSE*", "NOTICE*") for file in checkout.glob(kind)]
+    texts.append(f"libyaml\n\n{Path('/usr/share/doc/libyaml-dev/copyright').read_text()}")
     texts.append(f"PCRE2\n\n{Path('/usr/share/doc/libpcre2-dev/copyright').read_text()}")
     texts.append(f"zstd\n\n{Path('/usr/share/doc/libzstd-dev/copyright').read_text()}")
     return f"\n{'-' * 80}\n".join(texts)
 
 
 def main(version: str, swift: str, directory: str) -> None:
-    wanted, found = {name: row[0] for name, row in listed().items()}, resolved()
-    if wanted != found:
-        differing = ", ".join(sorted({name for name, _ in wanted.items() ^ found.items()}))
+    if differing := ", ".join(sorted(listed().keys() ^ resolved().keys())):
         sys.exit(f"Deploy/packages.txt and the packages that the program was built with differ: {differing}")
     (Path(directory) / "conclave.cdx.json").write_text(json.dumps(bill(version, swift), indent=1) + "\n")
     (Path(directory) / "LICENSES").write_text(licences())

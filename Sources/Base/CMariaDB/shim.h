@@ -3,8 +3,10 @@
 #include <mariadb/errmsg.h>
 #include <mariadb/mysql.h>
 #include <mariadb/mysqld_error.h>
-#else
+#elif __has_include(<mysql/mysql.h>)
 #include <mysql/errmsg.h>
 #include <mysql/mysql.h>
 #include <mysql/mysqld_error.h>
+#else
+#error "mysql.h is missing: install the package libmariadb-dev"
 #endif

@@ -1,5 +1,8 @@
 #include "pattern.h"
 
+#if !__has_include(<pcre2.h>)
+#error "pcre2.h is missing: install the package libpcre2-dev"
+#endif
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 #include <stdint.h>

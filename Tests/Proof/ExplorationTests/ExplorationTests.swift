@@ -13,7 +13,7 @@ import Testing
         #expect(report.states >= scope.statesMin)
     }
 
-    @Test(.enabled(if: NamedScope.wantsLarge), arguments: NamedScope.large)
+    @Test(.enabled(if: NamedScope.wantsLarge, "slow: ./Tests/run kernel runs it"), arguments: NamedScope.large)
     func walksFar(_ scope: NamedScope) {
         let report = Exploration.run(scope: scope.scope)
         print("\(scope): \(report)")

@@ -1,6 +1,7 @@
 import Exploration
 import Foundation
 import Raft
+import SeededRandom
 
 /// A scope with a name for test reports.
 struct NamedScope: Sendable, CustomStringConvertible {
@@ -18,7 +19,7 @@ struct NamedScope: Sendable, CustomStringConvertible {
         self.scope = scope
     }
 
-    static let wantsLarge = ProcessInfo.processInfo.environment["CONCLAVE_EXPLORE"] != nil
+    static let wantsLarge = isLongRun || ProcessInfo.processInfo.environment["CONCLAVE_EXPLORE"] != nil
 
     static let small = [
         NamedScope("one campaign", statesMin: 200) { $0.campaigns = 1 },

@@ -16,10 +16,10 @@ struct CorpusTests {
         return data.split(separator: UInt8(ascii: "\n")).compactMap { try? JSONSerialization.jsonObject(with: $0) as? [String: Any] }.map(Row.init)
     }()
 
-    @Test(.enabled(if: path != nil, "IAM_CORPUS names no file"))
+    @Test(.enabled(if: path != nil, "on request: set IAM_CORPUS to a file of decisions"))
     func `the corpus is whole`() { #expect(Self.rows.count == Self.rowCount) }
 
-    @Test(.enabled(if: path != nil, "IAM_CORPUS names no file"), arguments: rows.filter { !$0.hasGuards })
+    @Test(.enabled(if: path != nil, "on request: set IAM_CORPUS to a file of decisions"), arguments: rows.filter { !$0.hasGuards })
     func `decisions are those of the corpus`(_ row: Row) throws {
         #expect(try row.decide() == row.text("expect"))
     }

@@ -3,6 +3,9 @@
 #ifndef CLMDB_SHIM_H
 #define CLMDB_SHIM_H
 
+#if !__has_include(<lmdb.h>)
+#error "lmdb.h is missing: install the package liblmdb-dev"
+#endif
 #include <lmdb.h>
 
 #endif

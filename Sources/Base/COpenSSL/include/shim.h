@@ -5,6 +5,9 @@
 // OpenSSL's macros would name this file and where it was compiled.
 #define OPENSSL_NO_FILENAMES
 
+#if !__has_include(<openssl/ssl.h>)
+#error "openssl/ssl.h is missing: install the package libssl-dev"
+#endif
 #include <openssl/bio.h>
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>

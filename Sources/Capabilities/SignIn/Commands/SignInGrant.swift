@@ -3,7 +3,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
-internal import Foundation
+internal import Encodings
 internal import JSON
 internal import NIOCore
 
@@ -138,8 +138,10 @@ struct GrantOptions: ParsableArguments {
     func role(by client: CommandClient) async throws -> (arn: String, text: String, policy: JSONValue)? {
         let answer = try await client.iam("GetRole", ["RoleName": name], unless: "NoSuchEntity")
         guard let arn = answer.text("Arn") else { return nil }
-        guard let text = answer.text("AssumeRolePolicyDocument")?.removingPercentEncoding, let policy = try? JSONReader.read(text.utf8.span.bytes)
-        else { throw CommandFailure(description: "the role's trust policy cannot be read; write it with 'aws iam update-assume-role-policy'") }
+        let text = String(decoding: answer.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
+        guard let policy = try? JSONReader.read(text.utf8.span.bytes) else {
+            throw CommandFailure(description: "the role's trust policy cannot be read; write it with 'aws iam update-assume-role-policy'")
+        }
         return (arn, text, policy)
     }
 }

@@ -1,6 +1,5 @@
 package import CommandLine
 internal import Glibc
-internal import Yams
 
 /// The agent's YAML file: one mapping of setting names to values, and lists of secrets and templates. Other clients take it, too, with `--config`.
 package struct AgentFile: Sendable {
@@ -17,10 +16,7 @@ package struct AgentFile: Sendable {
 
     init(_ text: String, path: String) throws(CommandFailure) {
         self.path = path
-        let root: Node?
-        do { root = try Yams.compose(yaml: text) } catch {
-            throw CommandFailure(description: "'\(path)' is not valid YAML: \("\(error)".split(whereSeparator: \.isNewline).joined(separator: " "))")
-        }
+        let root = try YAMLReader.read(text, path: path)
         let known = ClientSource.sharedNames + ClientSource.ownNames
         guard let root, let members = try members(root, "'\(path)'", known: known, lists: ["secrets", "templates"]) else { return }
         values = members
@@ -33,9 +29,9 @@ package struct AgentFile: Sendable {
     func given(_ name: String) -> Given? { values[name].map { Given(text: $0, origin: "\(name) in '\(path)'") } }
 
     /// The list whose name is the plural of `kind`.
-    private func entries(_ kind: String, in root: Node, known: [String]) throws(CommandFailure) -> [Entry] {
-        guard let list = root.mapping?["\(kind)s"], !Self.isNull(list) else { return [] }
-        guard let items = list.sequence else { throw CommandFailure(description: "'\(kind)s' in '\(path)' must be a list") }
+    private func entries(_ kind: String, in root: YAMLValue, known: [String]) throws(CommandFailure) -> [Entry] {
+        guard let list = root["\(kind)s"], !list.isNull else { return [] }
+        guard let items = list.items else { throw CommandFailure(description: "'\(kind)s' in '\(path)' must be a list") }
         return try items.enumerated().map { index, item throws(CommandFailure) in
             let place = "\(kind) \(index + 1) in '\(path)'"
             return Entry(members: try members(item, place, known: known) ?? [:], place: place)
@@ -43,31 +39,25 @@ package struct AgentFile: Sendable {
     }
 
     /// The scalars of a mapping that are neither empty nor null; nil where there is nothing at all.
-    private func members(_ node: Node, _ place: String, known: [String], lists: [String] = []) throws(CommandFailure) -> [String: String]? {
-        if Self.isNull(node) { return nil }
-        guard let mapping = node.mapping else { throw CommandFailure(description: "\(place) must be a mapping of names to values") }
+    private func members(_ node: YAMLValue, _ place: String, known: [String], lists: [String] = []) throws(CommandFailure) -> [String: String]? {
+        if node.isNull { return nil }
+        guard let mapping = node.pairs else { throw CommandFailure(description: "\(place) must be a mapping of names to values") }
         var members: [String: String] = [:]
         for (key, value) in mapping {
-            let name = key.scalar?.string ?? "?"
+            let name = key.text ?? "?"
             if lists.contains(name) { continue }
             guard known.contains(name) else {
                 throw CommandFailure(description: "\(place) has the unknown name '\(name)'; known are \((known + lists).joined(separator: ", "))")
             }
-            guard !Self.isNull(value) else { continue }
-            if name == "endpoint-url", let items = value.sequence, items.allSatisfy({ $0.scalar != nil }) {
-                if !items.isEmpty { members[name] = items.compactMap { $0.scalar?.string }.joined(separator: ",") }
+            guard !value.isNull else { continue }
+            if name == "endpoint-url", let items = value.items, items.allSatisfy({ $0.text != nil }) {
+                if !items.isEmpty { members[name] = items.compactMap { $0.text }.joined(separator: ",") }
                 continue
             }
-            guard let text = value.scalar?.string else { throw CommandFailure(description: "'\(name)' of \(place) must be a single value") }
+            guard let text = value.text else { throw CommandFailure(description: "'\(name)' of \(place) must be a single value") }
             if !text.isEmpty { members[name] = text }
         }
         return members
-    }
-
-    /// Without a value, `~` or `null`, and not in quotes (YAML 1.2.2, section 10.3.2).
-    private static func isNull(_ node: Node) -> Bool {
-        guard let scalar = node.scalar, scalar.style == .plain else { return false }
-        return ["", "~", "null", "Null", "NULL"].contains(scalar.string)
     }
 }
 

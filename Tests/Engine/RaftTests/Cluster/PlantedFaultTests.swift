@@ -18,7 +18,7 @@ struct PlantedFaultTests {
     }
 
     /// `RAFT_MUTANTS=from..to` runs it; it takes minutes, and the random cluster alone does not notice every fault yet.
-    @Test("every planted fault is noticed", .enabled(if: mutantSeeds() != nil), arguments: chosenFaults())
+    @Test("every planted fault is noticed", .enabled(if: mutantSeeds() != nil, "on request: set RAFT_MUTANTS=FROM..TO"), arguments: chosenFaults())
     func isNoticed(fault: PlantedFault) {
         let caught = Self.seedThatCatches(fault, within: mutantSeeds() ?? 0..<0)
         #expect(caught != nil, "\(fault.rawValue) survived")

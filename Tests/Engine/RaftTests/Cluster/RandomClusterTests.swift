@@ -27,7 +27,7 @@ struct RandomClusterTests {
     }
 
     /// Prints one run step by step: `RAFT_TRACE=17 swift test --filter tracesOneSeed`.
-    @Test("one seed, step by step", .enabled(if: tracedSeed() != nil))
+    @Test("one seed, step by step", .enabled(if: tracedSeed() != nil, "on request: set RAFT_TRACE=SEED"))
     func tracesOneSeed() throws {
         var cluster = try RandomCluster(seed: tracedSeed() ?? 0)
         cluster.trace = { print($0) }

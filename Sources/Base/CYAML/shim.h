@@ -1,0 +1,5 @@
+// The system's libyaml as a Swift module. It is linked statically.
+#if !__has_include(<yaml.h>)
+#error "yaml.h is missing: install the package libyaml-dev"
+#endif
+#include <yaml.h>

@@ -1,0 +1,120 @@
+internal import CYAML
+
+/// Builds a ``YAMLValue`` from the events of libyaml's parser.
+package struct YAMLReader {
+    /// Bounds recursion, both while reading a value and while freeing it.
+    static let depthMax = 64
+
+    private struct Problem: Error {
+        let line: Int
+        let text: String
+    }
+
+    private struct Subtree {
+        let value: YAMLValue
+        let line: Int
+        /// The levels of collections in the value. An alias adds them to the depth at which it stands.
+        var height = 0
+    }
+
+    private let parser: UnsafeMutablePointer<yaml_parser_t>
+    private let input: UnsafeBufferPointer<UInt8>
+    private var anchors: [String: Subtree] = [:]
+
+    /// - Parameter path: Names the file in errors.
+    /// - Returns: The only document of `text`, or nil if it has none.
+    package static func read(_ text: String, path: String) throws(CommandFailure) -> YAMLValue? {
+        guard !text.isEmpty else { return nil }
+        // The parser points to itself, so it must not move.
+        let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+        defer { parser.deallocate() }
+        guard yaml_parser_initialize(parser) == 1 else { throw CommandFailure(description: "there is not enough memory to read '\(path)'") }
+        defer { yaml_parser_delete(parser) }
+        do {
+            return try Array(text.utf8).withUnsafeBufferPointer { input throws(Problem) in
+                yaml_parser_set_input_string(parser, input.baseAddress, input.count)
+                var reader = YAMLReader(parser: parser, input: input)
+                return try reader.onlyDocument()
+            }
+        } catch {
+            throw CommandFailure(description: "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
+        }
+    }
+
+    /// Explains two common mistakes: `*:8443` is an alias, and `[::1]:8443` begins a list.
+    private static func advice(for problem: Problem, in text: String) -> String {
+        let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).dropFirst(problem.line - 1).first
+        let first = line?.split(separator: ":", maxSplits: 1).last?.first { !$0.isWhitespace }
+        return first == "*" || first == "[" ? "; put a value that begins with * or [ into quotes" : ""
+    }
+
+    private mutating func onlyDocument() throws(Problem) -> YAMLValue? {
+        guard let root = try next(depth: 0) else { return nil }
+        if let second = try next(depth: 0) { throw Problem(line: second.line, text: "a second document begins; remove its '---'") }
+        return root.value
+    }
+
+    /// - Returns: The next value, or nil at the end of a collection or of the input.
+    private mutating func next(depth: Int) throws(Problem) -> Subtree? {
+        var event = yaml_event_t()
+        guard yaml_parser_parse(parser, &event) == 1 else { throw parserProblem }
+        defer { yaml_event_delete(&event) }
+        let line = event.start_mark.line + 1
+        switch event.type {
+        case YAML_STREAM_START_EVENT, YAML_DOCUMENT_START_EVENT, YAML_DOCUMENT_END_EVENT:
+            return try next(depth: depth)
+        case YAML_ALIAS_EVENT:
+            guard let target = anchors[String(cString: event.data.alias.anchor)] else { throw Problem(line: line, text: "found undefined alias") }
+            try Self.check(depth: depth + target.height, line: line)
+            return Subtree(value: target.value, line: line, height: target.height)
+        case YAML_SCALAR_EVENT:
+            let scalar = event.data.scalar
+            let text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
+            return remember(Subtree(value: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE), line: line), as: scalar.anchor)
+        case YAML_SEQUENCE_START_EVENT:
+            let sequence = try collection(depth: depth + 1, line: line) { .sequence($0.map(\.value)) }
+            return remember(sequence, as: event.data.sequence_start.anchor)
+        case YAML_MAPPING_START_EVENT:
+            let mapping = try collection(depth: depth + 1, line: line, Self.mapping)
+            return remember(mapping, as: event.data.mapping_start.anchor)
+        default:
+            return nil
+        }
+    }
+
+    private mutating func collection(depth: Int, line: Int, _ make: ([Subtree]) throws(Problem) -> YAMLValue) throws(Problem) -> Subtree {
+        try Self.check(depth: depth, line: line)
+        var children: [Subtree] = []
+        while let child = try next(depth: depth) { children.append(child) }
+        return Subtree(value: try make(children), line: line, height: 1 + (children.map(\.height).max() ?? 0))
+    }
+
+    /// - Parameter children: Keys and values in turn.
+    private static func mapping(_ children: [Subtree]) throws(Problem) -> YAMLValue {
+        var names: Set<String> = []
+        var pairs: [(key: YAMLValue, value: YAMLValue)] = []
+        var rest = children[...]
+        while let key = rest.popFirst(), let value = rest.popFirst() {
+            if let name = key.value.text, !names.insert(name).inserted { throw Problem(line: key.line, text: "'\(name)' appears twice") }
+            pairs.append((key.value, value.value))
+        }
+        return .mapping(pairs)
+    }
+
+    private static func check(depth: Int, line: Int) throws(Problem) {
+        guard depth <= depthMax else { throw Problem(line: line, text: "lists and mappings are nested more than \(depthMax) deep") }
+    }
+
+    private mutating func remember(_ subtree: Subtree, as anchor: UnsafeMutablePointer<UInt8>?) -> Subtree {
+        if let anchor { anchors[String(cString: anchor)] = subtree }
+        return subtree
+    }
+
+    private var parserProblem: Problem {
+        let state = parser.pointee
+        // For a forbidden character, libyaml reports an offset instead of a line.
+        let linesBefore =
+            state.error == YAML_READER_ERROR ? input.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") } : state.problem_mark.line
+        return Problem(line: linesBefore + 1, text: state.problem.map { String(cString: $0) } ?? "not enough memory")
+    }
+}

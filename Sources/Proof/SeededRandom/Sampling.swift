@@ -1,0 +1,9 @@
+internal import Glibc
+
+/// Whether tests try all their cases: under `./Tests/run NAME`, `--long` and `--all`.
+package let isLongRun = getenv("CONCLAVE_LONG").map { $0.pointee != 0 } ?? false
+
+/// Returns all of a slow test's seeds in a long run, and otherwise the first quarter.
+package func sampled(_ seeds: some Collection<UInt64>) -> [UInt64] {
+    Array(seeds.prefix(isLongRun ? seeds.count : (seeds.count + 3) / 4))
+}

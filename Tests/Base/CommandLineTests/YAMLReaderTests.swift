@@ -1,0 +1,42 @@
+import Testing
+
+@testable import CommandLine
+
+@Suite("Reading YAML")
+struct YAMLReaderTests {
+    private func read(_ text: String) throws -> YAMLValue { try #require(try YAMLReader.read(text, path: "f")) }
+
+    private func refusal(_ text: String) -> String {
+        #expect(throws: CommandFailure.self) { try YAMLReader.read(text, path: "f") }?.description ?? ""
+    }
+
+    @Test(arguments: ["", "\n", "# a comment\n"])
+    func `a file without a document is nil`(text: String) throws { #expect(try YAMLReader.read(text, path: "f") == nil) }
+
+    @Test func `scalars stay text, in the order of the file`() throws {
+        let root = try read("---\nmode: 0600\non: no\nescaped: \"a\\0\\u00fc\"\nblock: |\n  x\n...\n")
+        #expect(root.pairs?.map(\.key.text) == ["mode", "on", "escaped", "block"])
+        #expect(root.pairs?.map(\.value.text) == ["0600", "no", "a\0\u{FC}", "x\n"])
+    }
+
+    @Test func `only plain scalars are null`() throws {
+        #expect(try read("-\n- ~\n- null\n- 'null'\n- ''\n- []").items?.map(\.isNull) == [true, true, true, false, false, false])
+    }
+
+    @Test func `an alias has the value of the latest anchor`() throws {
+        #expect(try read("a: &x 1\nb: &x [2, 3]\nc: *x")["c"]?.items?.map(\.text) == ["2", "3"])
+    }
+
+    @Test(arguments: [
+        ("a: 1\n'a': 2", "line 2: 'a' appears twice"), ("a: &x [*x]", "line 1: found undefined alias"),
+        ("a: 1\n---\nb: 2", "line 3: a second document"), ("a: 1\nb: \u{1}", "line 2: control characters"),
+    ])
+    func `an error names its line`(text: String, expected: String) { #expect(refusal(text).hasPrefix("'f' is not valid YAML: \(expected)")) }
+
+    @Test func `deep nesting is refused, also through aliases`() throws {
+        let depth = YAMLReader.depthMax
+        #expect(try read(String(repeating: "[", count: depth) + String(repeating: "]", count: depth)).items?.count == 1)
+        #expect(refusal(String(repeating: "[", count: 500_000)).contains("nested"))
+        #expect(refusal("- &a x\n" + String(repeating: "- &a [*a, *a]\n", count: 50_000)).contains("nested"))
+    }
+}

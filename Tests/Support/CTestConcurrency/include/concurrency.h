@@ -1,0 +1,7 @@
+// Limits how many Swift tests run at once.
+#ifndef CTESTCONCURRENCY_H
+#define CTESTCONCURRENCY_H
+
+#define TEST_CONCURRENCY_VARIABLE "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH"
+
+#endif
