@@ -67,7 +67,7 @@ class Conclave:
             assert answer.status == 200, answer
 
     def node(self, role: str) -> Node:
-        leader = wait_for(self.cluster.leader, START_SECONDS, "a leader")
+        leader = wait_for(self.cluster.current_leader, START_SECONDS, "a leader")
         return leader if role == LEADER else next(node for node in self.cluster.nodes.values() if node is not leader)
 
     def door(self, role: str) -> Door:

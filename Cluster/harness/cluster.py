@@ -9,6 +9,7 @@ from typing import Any, Callable, Optional, Sequence
 
 from .clock import Clock
 from .disk import Disk, ImageDisk, PlainDisk
+from .group import HEALTH_SECONDS, NodeGroup
 from .network import Network
 from .node import Node
 from .program import Program, Refused, Status
@@ -17,7 +18,6 @@ from .system import HarnessError, wait_for, write_whole
 REGIONS = ("us-east-1", "eu-west-1")
 # Places in each region. The first node of the second is number 101.
 REGION_SLOTS = 100
-HEALTH_SECONDS = 120
 
 
 @dataclass(frozen=True)
@@ -27,7 +27,7 @@ class Credentials:
     secret_access_key: str
 
 
-class Cluster:
+class Cluster(NodeGroup[Node]):
     """Owned by the main thread. Workers learn the nodes from a file."""
 
     def __init__(
@@ -174,62 +174,17 @@ class Cluster:
 
     # -- what the cluster says
 
-    def ask(self, command: Callable[[Path], Any], *, but: Optional[Node] = None) -> Any:
-        """The answer of the first node that gives one, leaving one out.
-
-        :raises Refused: with the last refusal, when none does."""
-        refused = Refused("no node runs")
-        for node in self.nodes.values():
-            if node is but or not node.is_running or node.is_paused:
-                continue
-            try:
-                return command(node.data)
-            except Refused as error:
-                refused = error
-        raise refused
-
-    def status(self) -> Optional[Status]:
-        try:
-            status: Status = self.ask(self.program.status)
-        except (Refused, json.JSONDecodeError):
-            return None
-        return status
+    def all_nodes(self) -> list[Node]:
+        return list(self.nodes.values())
 
     def level(self) -> int:
         """0 as long as it is that of the first release."""
         status: Status = wait_for(self.status, HEALTH_SECONDS, "the cluster's status")
         return status.level or 0
 
-    def leader(self) -> Optional[Node]:
-        """By the word of the first node that knows one."""
-        status = self.status()
-        if status is None or status.leader is None:
-            return None
-        return next((node for node in self.nodes.values() if self._leads(node, status)), None)
-
-    @staticmethod
-    def _leads(node: Node, status: Status) -> bool:
-        member = status.at(node.addresses.peer_advertise)
-        return member is not None and member.id == status.leader
-
-    def member_id(self, node: Node) -> Optional[int]:
-        status = self.status()
-        member = status.at(node.addresses.peer_advertise) if status else None
-        return member.id if member else None
-
     def is_healthy(self) -> bool:
         """Every node runs, serves and votes, and there are no other members."""
-        if not all(node.is_running and node.is_healthy for node in self.nodes.values()):
-            return False
-        status = self.status()
-        if status is None or status.health != "healthy" or len(status.members) != len(self.nodes):
-            return False
-        members = [status.at(node.addresses.peer_advertise) for node in self.nodes.values()]
-        return all(member is not None and member.voter for member in members)
-
-    def wait_until_healthy(self, seconds: float = HEALTH_SECONDS) -> None:
-        """:raises NotInTime: after `seconds`."""
-        wait_for(self.is_healthy, seconds, "every node to serve and vote")
+        return all(node.is_running and node.is_healthy and self.member_id(node) for node in self.nodes.values()) and super().is_healthy()
 
     def wait_for_new_keys(self, seconds: float = HEALTH_SECONDS) -> None:
         """:raises NotInTime: when a key rotation does not end."""

@@ -63,7 +63,7 @@ class Fault:
         """Every other time the leader, since most goes wrong there.
 
         :raises Refused: when all are down or stopped."""
-        leader = self.cluster.leader() if self.rng.random() < 0.5 else None
+        leader = self.cluster.current_leader() if self.rng.random() < 0.5 else None
         running = self.running()
         if not running:
             raise Refused("no node runs")
@@ -208,7 +208,7 @@ class ClockLeap(Fault):
         # Past the deletions; past the renewal of certificates; past their end and the audit trail's retention; past the authority's end.
         days = self.rng.choice([8, 26, 500, 4000, -8, -500])
         # It is the leader that carries out deletions.
-        leader = self.cluster.leader() if days > 0 else None
+        leader = self.cluster.current_leader() if days > 0 else None
         self.moved = leader or self.one()[0]
         self.moved.clock.jump(days * 86_400)
         return f"clock {days:+d} days on {self.moved}"

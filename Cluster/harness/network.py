@@ -8,8 +8,10 @@ import os
 import random
 import shutil
 import socket
+import threading
+from contextlib import ExitStack
 from dataclasses import dataclass
-from typing import Iterable, Protocol
+from typing import Iterable, Iterator, Optional, Protocol
 
 from .proxy import LinkProxies
 from .system import HarnessError, run
@@ -228,7 +230,7 @@ def free_ports(count: int) -> list[int]:
     """Ports that nobody listens on, below the range that the system gives to outgoing connections, so that they stay
     free while their node is down. Those of earlier calls are not given again."""
     found: list[int] = []
-    for port in _ports:
+    for port in iter(_next_port, None):
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
@@ -238,8 +240,28 @@ def free_ports(count: int) -> list[int]:
         found.append(port)
         if len(found) == count:
             return found
-    raise HarnessError("no free port between 20000 and 32000")
+    raise HarnessError("no free port between 10000 and 20000")
 
 
-# Runs at the same time start at different places.
-_ports = iter([20000 + (os.getpid() * 397 + step) % 12000 for step in range(12000)])
+def _next_port() -> Optional[int]:
+    with _ports_lock:
+        return next(_ports, None)
+
+
+def _reserved_ports() -> Iterator[int]:
+    """Yields ports from blocks that no other test process has. An abstract socket locks each block until this process ends.
+    `conclave dev` takes its ports from below and above this range."""
+    with ExitStack() as locks:
+        for first in range(10000, 20000, PORTS_PER_BLOCK):
+            lock = locks.enter_context(socket.socket(socket.AF_UNIX))
+            try:
+                lock.bind(f"\0conclave-test-ports-{first}")
+            except OSError:
+                lock.close()
+                continue
+            yield from range(first, first + PORTS_PER_BLOCK)
+
+
+PORTS_PER_BLOCK = 100
+_ports = _reserved_ports()
+_ports_lock = threading.Lock()

@@ -54,7 +54,7 @@ class IsolatedLeader(NetworkFault):
     hold = (2, 12)
 
     def begin(self) -> str:
-        leader = self.cluster.leader() or self.nodes()[0]
+        leader = self.cluster.current_leader() or self.nodes()[0]
         rest = [node for node in self.cluster.nodes.values() if node is not leader]
         self.cluster.network.cut(both_ways([leader], rest))
         return f"{leader} | {names(rest)}"

@@ -5,7 +5,9 @@ import json
 import lzma
 import os
 import shutil
+import socket
 import subprocess
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Optional, Sequence
@@ -56,19 +58,40 @@ class Status:
         return next((member for member in self.members if member.peer_address == peer_address), None)
 
 
+def read_status(data: Path) -> dict[str, Any]:
+    """The JSON of `conclave cluster status`, read from the admin socket, so that polling starts no process."""
+    try:
+        with ExitStack() as stack:
+            # A socket's path may have only 107 bytes.
+            directory = os.open(data, os.O_PATH)
+            stack.callback(os.close, directory)
+            admin = stack.enter_context(socket.socket(socket.AF_UNIX))
+            admin.settimeout(STATUS_SECONDS)
+            admin.connect(f"/proc/self/fd/{directory}/admin.sock")
+            admin.sendall(b'{"status":{}}\n')
+            answer = stack.enter_context(admin.makefile("rb"))
+            if refusal := json.loads(answer.readline()).get("error"):
+                raise Refused(refusal)
+            status: dict[str, Any] = json.load(answer)
+    except (OSError, ValueError) as error:
+        raise Refused(f"no status from {data}: {error}") from error
+    status["nodes"].sort(key=lambda row: row["id"])
+    return status
+
+
 class Program:
     """Commands of one executable."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
-    def _run(self, *arguments: str, seconds: float, statuses: Sequence[int] = (0,)) -> str:
+    def _run(self, *arguments: str, seconds: float) -> str:
         try:
             done = subprocess.run(
                 [str(self.path), *arguments], env=plain_environment(), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds)
         except subprocess.TimeoutExpired:
             raise Refused(f"no answer within {seconds:.0f} s") from None
-        if done.returncode not in statuses:
+        if done.returncode != 0:
             raise Refused((done.stderr or done.stdout).strip()[-400:] or f"status {done.returncode}")
         return done.stdout
 
@@ -90,8 +113,8 @@ class Program:
         return str(made["token"])
 
     def status(self, data: Path) -> Status:
-        """As the node of this directory sees it. The exit status (0 healthy, 1 degraded, 2 no quorum) repeats `health`."""
-        seen = json.loads(self._run("cluster", "status", "--data-dir", str(data), "--format", "json", seconds=STATUS_SECONDS, statuses=(0, 1, 2)))
+        """As the node of this directory sees it."""
+        seen = read_status(data)
         members = [
             Member(
                 id=int(row["id"]), peer_address=row["peer_address"], role=str(row.get("role")), voter=bool(row["voter"]),

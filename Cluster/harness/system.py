@@ -12,7 +12,7 @@ from typing import Callable, Mapping, Optional, Sequence, TypeVar
 T = TypeVar("T")
 
 # Between two looks at a condition. Short, since most conditions hold soon.
-POLL_SECONDS = 0.05
+POLL_SECONDS = 0.02
 
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -22,11 +22,11 @@ class HarnessError(Exception):
     """The harness could not do what it must: the run says nothing about the cluster."""
 
 
-class NotInTime(HarnessError):
+class NotInTime(HarnessError, AssertionError):
     """A condition that was waited for did not come."""
 
 
-class NodeEnded(HarnessError):
+class NodeEnded(HarnessError, AssertionError):
     """A node ended by itself when it should have begun to serve."""
 
 
@@ -43,8 +43,8 @@ def run(argv: Sequence[str], *, text: str = "", seconds: float = 30, environment
     return done.stdout
 
 
-def wait_for(condition: Callable[[], T], seconds: float, what: str) -> T:
-    """The first true value of `condition`.
+def wait_for(condition: Callable[[], T], seconds: float, what: str, *, every: float = POLL_SECONDS) -> T:
+    """The first true value of `condition`. `every`: longer for a condition that costs.
 
     :raises NotInTime: with `what` after the deadline."""
     deadline = time.monotonic() + seconds
@@ -54,7 +54,7 @@ def wait_for(condition: Callable[[], T], seconds: float, what: str) -> T:
             return value
         if time.monotonic() >= deadline:
             raise NotInTime(f"waited {seconds:.0f} s in vain for {what}")
-        time.sleep(POLL_SECONDS)
+        time.sleep(every)
 
 
 def die_with_parent() -> None:

@@ -19,6 +19,7 @@ import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from socketserver import StreamRequestHandler, ThreadingUnixStreamServer
 from typing import Any
 
 import fake_parameters
@@ -100,6 +101,23 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(data)
 
 
+class AdminHandler(StreamRequestHandler):
+    """Answers every request on the admin socket with the cluster's status."""
+
+    shared: Shared
+
+    def handle(self) -> None:
+        self.rfile.readline()
+        with self.shared.transaction() as connection:
+            leader, applied = get(connection, "cluster", "leader"), get(connection, "cluster", "applied") or 0
+            rows = [
+                {"id": number, "peer_address": peer, "role": "leader" if number == leader else "follower", "voter": True, "applied": applied,
+                 "state": "ok"} for peer, number in every(connection, "node")
+            ]
+            status = {"leader": leader, "nodes": rows, "health": "healthy", "level": get(connection, "cluster", "level") or 0}
+        self.wfile.write(b"{}\n" + json.dumps(status).encode())
+
+
 class Server(ThreadingHTTPServer):
     daemon_threads = True
     request_queue_size = 128
@@ -157,7 +175,12 @@ def serve(given: dict[str, list[str]]) -> None:
     api.socket = context.wrap_socket(api.socket, server_side=True, do_handshake_on_connect=False)
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     (data / "address").write_text(given["listen"][0])
-    threading.Thread(target=ops.serve_forever, daemon=True).start()
+    # The socket's full path may be too long.
+    os.chdir(data)
+    Path("admin.sock").unlink(missing_ok=True)
+    AdminHandler.shared = Shared(folder)
+    for server in (ThreadingUnixStreamServer("admin.sock", AdminHandler), ops):
+        threading.Thread(target=server.serve_forever, daemon=True).start()
     api.serve_forever()
 
 
@@ -165,15 +188,8 @@ def cluster(command: str, given: dict[str, list[str]]) -> None:
     folder = Path((Path(given["data-dir"][0]) / "shared").read_text())
     with Shared(folder).transaction() as connection:
         nodes = every(connection, "node")
-        leader, applied = get(connection, "cluster", "leader"), get(connection, "cluster", "applied") or 0
         if command == "token":
             print(json.dumps({"token": str(folder), "expires_at": 0}))
-        elif command == "status":
-            rows = [
-                {"id": number, "peer_address": peer, "role": "leader" if number == leader else "follower", "voter": True, "applied": applied,
-                 "state": "ok"} for peer, number in nodes
-            ]
-            print(json.dumps({"leader": leader, "nodes": rows, "health": "healthy", "level": get(connection, "cluster", "level") or 0}))
         elif command == "upgrade":
             put(connection, "cluster", "level", int("--activate" in sys.argv))
         elif command == "transfer-leader":

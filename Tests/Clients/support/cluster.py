@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import Any, Callable, Optional, Sequence
 
 from botocore.config import Config
+from harness.group import NodeGroup
 from harness.network import free_ports
-from harness.program import Program, Refused, Status
+from harness.program import Program
 
 from support.node import START_SECONDS, Node, executable
 from support.waiting import wait_for
@@ -17,15 +18,13 @@ from support.wire import Answer, Closed
 
 # Of a call, the first included; SDKs count the same way.
 ATTEMPTS = 8
-# Between two questions for the cluster's status, each of which is a process.
-STATUS_SECONDS = 0.2
 # A node that was removed ends within this time, however many clients wait for its answers.
 REMOVED_SECONDS = 15
 # Done twice, this is refused the second time, and a client whose connection breaks cannot tell whether the first time counted.
 NOT_REPEATABLE = ("UpdateSecretVersionStage",)
 
 
-class Cluster:
+class Cluster(NodeGroup[Node]):
     """To a test of the API it looks like one node. Every attempt of every call goes to a node drawn by lot, and to another one than the
     attempt before, as behind a load balancer."""
 
@@ -88,41 +87,21 @@ class Cluster:
         self.nodes.remove(dead)
 
     def ask(self, command: Callable[[Path], Any]) -> Any:
-        """What a node that runs answers to an operator."""
+        """What a node that runs answers to an operator. No second node is asked: tests must see the refusal."""
         return command(next(node.data for node in self.nodes if node.is_running))
 
-    def status(self) -> Optional[Status]:
-        try:
-            status: Status = self.ask(self.program.status)
-        except (Refused, ValueError):
-            return None
-        return status
+    def all_nodes(self) -> list[Node]:
+        return self.nodes
 
     def number(self, node: Node) -> int:
-        def member() -> Any:
-            status = self.status()
-            return status and status.at(node.peer_address)
-
-        return wait_for(member, START_SECONDS, f"{node.directory.name} to be a member").id
+        return wait_for(lambda: self.member_id(node), START_SECONDS, f"{node} to be a member")
 
     def leader(self) -> Node:
-        def leading() -> Optional[Node]:
-            status = self.status()
-            by_number = {member.id: member.peer_address for member in status.members} if status else {}
-            return next((node for node in self.nodes if status and node.peer_address == by_number.get(status.leader)), None)
-
-        return wait_for(leading, START_SECONDS, "a leader")
+        return wait_for(self.current_leader, START_SECONDS, "a leader")
 
     def leader_and_others(self) -> tuple[Node, list[Node]]:
         leader = self.leader()
         return leader, [node for node in self.nodes if node is not leader]
-
-    def is_healthy(self) -> bool:
-        status = self.status()
-        return status is not None and status.health == "healthy" and [member.voter for member in status.members] == [True] * len(self.nodes)
-
-    def wait_until_healthy(self) -> None:
-        wait_for(self.is_healthy, START_SECONDS, "every node to serve and vote", every=STATUS_SECONDS)
 
     def end(self) -> None:
         """However it stands: gone afterwards."""

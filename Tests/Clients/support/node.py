@@ -5,7 +5,6 @@ import base64
 import json
 import os
 import secrets
-import signal
 import ssl
 import subprocess
 import threading
@@ -17,9 +16,10 @@ from typing import Any, Optional, Sequence
 
 from botocore.config import Config
 
+from harness.process import START_SECONDS, STOP_SECONDS, NodeProcess
 from harness.sessions import new_client
+from harness.system import plain_environment
 from support.signing import SignedRequest, Signer
-from support.waiting import wait_for
 from support.wire import Answer, Closed, Connection, PlainConnection, tls_context
 
 REPOSITORY = Path(__file__).resolve().parents[3]
@@ -31,8 +31,6 @@ REGION = "us-east-1"
 ACCOUNT = "123456789012"
 ACCESS_KEY_ID = "AKIATESTCONCLAVE2345"
 
-START_SECONDS = 60
-STOP_SECONDS = 60
 # By then a node that stops has closed its side of idle connections.
 GOODBYE_SECONDS = 0.1
 
@@ -62,17 +60,6 @@ def new_token() -> str:
     return str(uuid.uuid4())
 
 
-def plain_environment(**more: str) -> dict:
-    """The environment without anything that steers AWS clients or our node."""
-    kept = {
-        name: value
-        for name, value in os.environ.items()
-        if not name.startswith(("AWS_", "CONCLAVE_")) and name.lower() not in ("http_proxy", "https_proxy", "all_proxy")
-    }
-    kept.update(more)
-    return kept
-
-
 def resident_bytes(pid: int) -> int:
     """Of a process, apart from the page cache (RssAnon)."""
     for line in Path(f"/proc/{pid}/status").read_text().splitlines():
@@ -85,7 +72,7 @@ def resident_bytes(pid: int) -> int:
 X509_V_FLAG_NO_CHECK_TIME = 0x200000
 
 
-class Node:
+class Node(NodeProcess):
     """One node in a folder of its own. Not started by making it."""
 
     def __init__(
@@ -103,8 +90,7 @@ class Node:
     ) -> None:
         self.directory = Path(directory)
         self.directory.mkdir(parents=True, exist_ok=True)
-        self.data = Path(data) if data else self.directory / "data"
-        self.log = self.directory / "log"
+        super().__init__(Path(data) if data else self.directory / "data", self.directory / "log", peer_address)
         self.region = region
         self.account = ACCOUNT
         self.access_key_id = ACCESS_KEY_ID
@@ -113,9 +99,7 @@ class Node:
         self.binary = binary or executable()
         self.user = user
         self.log_level = log_level
-        self.process: Optional[subprocess.Popen] = None
         self.port = port
-        self.peer_address = peer_address
         self.skew = timedelta()
         self._clients: dict = {}
         self._kept = threading.local()
@@ -151,32 +135,25 @@ class Node:
     ) -> "Node":
         """Starts `serve` on a port that the system chooses, or on its own one (the last). `skew` is what `environment` does
         to the node's clock: requests are signed by that clock. `through`: a program that runs the node in its own place."""
-        assert not self.is_running, "it runs already"
         port = self.port if same_port and self.port else 0
         self.skew = skew
-        (self.data / "address").unlink(missing_ok=True)
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [
-                    *through, self.binary, "serve", "--data-dir", str(self.data), "--listen", f"127.0.0.1:{port}", "--peer-listen", self.peer_address,
-                    "--log-level", self.log_level, *self.options, *options,
-                ],
-                env=plain_environment(**(environment or {})), cwd=self.directory,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=preexec_fn, **self._as_user(),
-            )
+        command = [
+            *through, self.binary, "serve", "--data-dir", str(self.data), "--listen", f"127.0.0.1:{port}", "--peer-listen", self.peer_address,
+            "--log-level", self.log_level, *self.options, *options,
+        ]
+        self.spawn(command, environment or {}, preexec_fn=preexec_fn, **self._as_user())
         if wait:
             self.wait_until_serving()
         return self
 
     def wait_until_serving(self) -> None:
         def address() -> Optional[str]:
-            assert self.is_running, f"the node ended as it started ({self.process.returncode}):\n{self.log_tail()}"
             try:
                 return (self.data / "address").read_text().strip()
             except FileNotFoundError:
                 return None
 
-        host, _, port = wait_for(address, START_SECONDS, "the node's address file").rpartition(":")
+        host, _, port = self.wait_for_start(address).rpartition(":")
         assert host == "127.0.0.1"
         if int(port) != self.port:
             self._clients.clear()
@@ -185,24 +162,17 @@ class Node:
         answer = self.call("GetRandomPassword", {})
         assert answer.status == 200, answer
 
-    @property
-    def is_running(self) -> bool:
-        return self.process is not None and self.process.poll() is None
-
-    @property
-    def pid(self) -> int:
-        assert self.process is not None
-        return self.process.pid
-
-    def stop(self) -> int:
-        """SIGTERM, and the exit status. In-flight requests are given their answer by the node."""
-        assert self.process is not None
-        if self.is_running:
-            self.process.send_signal(signal.SIGTERM)
+    def terminate(self) -> None:
+        super().terminate()
         try:
-            return self.process.wait(GOODBYE_SECONDS)
+            self.process.wait(GOODBYE_SECONDS)
         except subprocess.TimeoutExpired:
             self._hang_up()
+
+    def stop(self) -> int:
+        assert self.process is not None
+        self.terminate()
+        # A node that hangs fails the test, even one that ignores the status.
         return self.process.wait(STOP_SECONDS)
 
     def _hang_up(self) -> None:
@@ -212,25 +182,12 @@ class Node:
         if connection := vars(self._kept).pop("connection", None):
             connection.close()
 
-    def kill(self) -> None:
-        """SIGKILL, at once."""
-        assert self.process is not None
-        self.process.kill()
-        self.process.wait(STOP_SECONDS)
-
     def end(self) -> None:
         """However it stands: gone afterwards."""
-        if self.is_running:
-            try:
-                self.stop()
-            except subprocess.TimeoutExpired:
-                self.kill()
-        # The trail reserves 64 MiB, and a run has hundreds of nodes.
+        super().stop()
+        # The trail reserves space, and a run has hundreds of nodes.
         for spare in self.data.glob("audit/spare-*"):
             spare.unlink()
-
-    def log_tail(self, lines: int = 20) -> str:
-        return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:]) if self.log.exists() else ""
 
     def memory(self) -> int:
         return resident_bytes(self.pid)

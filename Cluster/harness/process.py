@@ -1,0 +1,108 @@
+"""The process of a node, shared by tests, chaos runs and benchmarks."""
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any, TypeVar
+
+from .system import HarnessError, NodeEnded, NotInTime, plain_environment, wait_for
+
+T = TypeVar("T")
+
+START_SECONDS = 60
+# After SIGTERM, a node answers the requests in flight and hands over its leadership.
+STOP_SECONDS = 60
+LOG_TAIL_BYTES = 64 * 1024
+
+
+class NodeProcess:
+    """Starts, signals and ends `conclave serve`. Subclasses choose its arguments."""
+
+    def __init__(self, data: Path, log: Path, peer_address: str) -> None:
+        self.data = data
+        self.log = log
+        self.peer_address = peer_address
+        self.process: subprocess.Popen[bytes] | None = None
+        self.is_paused = False
+
+    def __str__(self) -> str:
+        return self.log.parent.name
+
+    def spawn(self, command: Sequence[str], environment: dict[str, str], **popen_options: Any) -> None:
+        """Starts the process without waiting for it to serve."""
+        if self.is_running:
+            raise HarnessError(f"{self} runs already")
+        (self.data / "address").unlink(missing_ok=True)
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                command, env=plain_environment(**environment), cwd=self.log.parent, stdin=subprocess.DEVNULL, stdout=log, stderr=log, **popen_options)
+
+    def wait_for_start(self, is_ready: Callable[[], T], seconds: float = START_SECONDS) -> T:
+        """Returns the first true value of `is_ready`. Fails with the end of the log if the node exits or takes too long."""
+
+        def check() -> T:
+            if not self.is_running:
+                raise NodeEnded(f"{self} ended as it started ({self.exit_status}):\n{self.log_tail()}")
+            return is_ready()
+
+        try:
+            return wait_for(check, seconds, f"{self} to serve")
+        except NotInTime as error:
+            raise NotInTime(f"{error}; the end of its log:\n{self.log_tail()}") from None
+
+    @property
+    def is_running(self) -> bool:
+        return self.process is not None and self.process.poll() is None
+
+    @property
+    def pid(self) -> int:
+        if self.process is None:
+            raise HarnessError(f"{self} has not been started")
+        return self.process.pid
+
+    @property
+    def exit_status(self) -> int | None:
+        return None if self.process is None else self.process.poll()
+
+    def terminate(self) -> None:
+        """Sends SIGTERM without waiting."""
+        self.resume()
+        if self.process is not None:
+            self.process.terminate()
+
+    def stop(self) -> int:
+        """Sends SIGTERM and returns the exit status. A node that does not end in time is killed, which is status -9."""
+        if self.process is None:
+            return 0
+        self.terminate()
+        try:
+            return self.process.wait(STOP_SECONDS)
+        except subprocess.TimeoutExpired:
+            self.kill()
+            return -signal.SIGKILL
+
+    def kill(self) -> None:
+        self.is_paused = False
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait(STOP_SECONDS)
+
+    def pause(self) -> None:
+        if self.is_running:
+            os.kill(self.pid, signal.SIGSTOP)
+            self.is_paused = True
+
+    def resume(self) -> None:
+        if self.is_paused and self.is_running:
+            os.kill(self.pid, signal.SIGCONT)
+        self.is_paused = False
+
+    def log_tail(self, lines: int = 20) -> str:
+        if not self.log.exists():
+            return ""
+        with open(self.log, "rb") as log:
+            log.seek(max(0, self.log.stat().st_size - LOG_TAIL_BYTES))
+            return "\n".join(log.read().decode(errors="replace").splitlines()[-lines:])
