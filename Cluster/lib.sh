@@ -65,7 +65,8 @@ as_root() {
 # missing_packages: Debian names of what is not there yet, by what is really looked for.
 missing_packages() {
     local include
-    for include in "openssl/ssl.h libssl-dev" "lmdb.h liblmdb-dev" "zlib.h zlib1g-dev" "zstd.h libzstd-dev" "pcre2.h libpcre2-dev"; do
+    for include in "openssl/ssl.h libssl-dev" "lmdb.h liblmdb-dev" "zlib.h zlib1g-dev" "zstd.h libzstd-dev" "pcre2.h libpcre2-dev" \
+        "yaml.h libyaml-dev"; do
         # shellcheck disable=SC2086 # two words on purpose: header, package
         set -- $include
         compgen -G "/usr/include/$1" >/dev/null || compgen -G "/usr/include/*/$1" >/dev/null \
@@ -105,7 +106,7 @@ install_packages() {
         || fail "this system has no apt-get: please install by hand what these Debian packages hold: $*."
     DEBIAN_FRONTEND=noninteractive as_root apt-get install -y -q --no-install-recommends "$@" >/dev/null 2>&1 && return
     as_root apt-get update -q >/dev/null \
-        || fail "cannot install $*: run this as root, or install sudo, or install them by hand."
+        || fail "cannot install $*: ask an administrator to run 'apt-get update && apt-get install $*'."
     DEBIAN_FRONTEND=noninteractive as_root apt-get install -y -q --no-install-recommends "$@" >/dev/null \
         || fail "apt-get could not install: $*."
 }
@@ -123,21 +124,6 @@ ensure_packages() {
     fi
     install_packages "${wanted[@]}"
     packages_result="installed ${wanted[*]}"
-}
-
-# ensure_databases: the programs of PostgreSQL's, MariaDB's and Redis's servers, which tests start for themselves. No server is set up or started:
-# redis-tools and MariaDB's core packages have no service, and PostgreSQL's package is told meanwhile to make no cluster.
-ensure_databases() {
-    local setting=/etc/postgresql-common/createcluster.d/conclave-tests.conf
-    PATH="$PATH:/usr/sbin" command -v mariadbd >/dev/null 2>&1 || install_packages mariadb-server-core mariadb-client-core
-    command -v redis-check-rdb >/dev/null 2>&1 || install_packages redis-tools
-    ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null 2>&1 || return 0
-    install_packages postgresql-common
-    (
-        trap 'as_root rm -f "$setting"' EXIT
-        echo 'create_main_cluster = false' | as_root install -D -m 644 /dev/stdin "$setting"
-        install_packages postgresql
-    )
 }
 
 # ensure_venv SET PACKAGE...: a virtual environment with these packages, at the versions that
@@ -167,12 +153,28 @@ ensure_venv() {
 # shellcheck disable=SC2034 # read by the scripts that source this
 release_build=(swift build -c release --static-swift-stdlib -debug-info-format none -Xcc "-ffile-prefix-map=$root=.")
 
-# build_release: with progress on the terminal. An executable given as CONCLAVE_BINARY is taken as it is.
+# show_build_progress: reduces SwiftPM's output to one line, which a terminal shows anew for each module. Prints nothing into a file or pipe.
+show_build_progress() {
+    local line started=$SECONDS
+    while read -r line; do
+        [[ -t 1 && "$line" =~ (Fetching|Compiling|Linking)\ ([^ ]+) ]] || continue
+        printf '\r\033[K      %d:%02d  %s %.40s' $(((SECONDS - started) / 60)) $(((SECONDS - started) % 60)) "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]##*/}"
+    done
+    [[ ! -t 1 ]] || printf '\r\033[K'
+}
+
+# build_release: builds the two executables that ship, unless CONCLAVE_BINARY names one. All scripts build through this, so none repeats another's work.
 # SwiftPM builds one product or everything, so Package.swift is told to leave out what does not ship.
 build_release() {
+    local log="$root/.build/release.log"
     [[ -z "${CONCLAVE_BINARY:-}" ]] || return 0
     need_swift
-    (cd "$root" && CONCLAVE_PRODUCTS_ONLY=1 "${release_build[@]}")
+    mkdir -p "$root/.build"
+    [[ -x "$binary" ]] || echo "      The first build takes 7 to 10 minutes on two cores. The compiler writes to $log"
+    (cd "$root" && CONCLAVE_PRODUCTS_ONLY=1 exec "${release_build[@]}") 2>&1 | tee "$log" | show_build_progress && return
+    grep -m 20 'error:' "$log" >&2 || tail -n 20 "$log" >&2
+    echo "The build failed. Its whole output is in $log" >&2
+    return 1
 }
 
 # check_registry VARIABLE: it names a place in a registry.
