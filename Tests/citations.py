@@ -49,9 +49,10 @@ def citations(path: str, line: str) -> Iterator[tuple[str, str]]:
 
 def problems() -> Iterator[str]:
     known = {name: places(page) for name, page in PAGES.items()}
-    search = ["git", "grep", "--untracked", "-Inz", "[0-9]", "--", "Sources", "Tests", "Cluster", "Benchmarks", "docs/reference"]
+    search = ["grep", "-rInZ", "[0-9]", "Sources", "Tests", "Cluster", "Benchmarks", "docs/reference"]
     for match in subprocess.run(search, cwd=ROOT, check=True, capture_output=True).stdout.decode(errors="replace").split("\n")[:-1]:
-        path, number, line = match.split("\0", 2)
+        path, _, rest = match.partition("\0")
+        number, _, line = rest.partition(":")
         for page, place in citations(path, line):
             if place not in known[page]:
                 yield f"{path}:{number}: docs/reference/{page}.md has no {place}"

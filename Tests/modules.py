@@ -18,6 +18,8 @@ WITHOUT_NIO = ("Encodings", "Crypto", "Keyring", "AuditRecords", "State")
 # The keyring's functions that encrypt or open a secret's value, and the only folders that may call them.
 VALUE_CALL = re.compile(r"\bValueContext\b|[kK]ey(ring|s)\.(encrypt|decrypt|rewrap)\(")
 VALUE_FOLDERS = ("Sources/Storage/Keyring", "Sources/Capabilities/ParameterStore/Values", "Sources/Capabilities/Secrets/Values")
+# What would give the consensus core a clock, I/O, a thread or randomness of its own.
+IMPURE = re.compile(r"\bimport |\b(Continuous|Suspending)Clock\b|\bTask\b|\basync\b|\.(random|shuffle)\w*\(|SystemRandom")
 
 # Also `@testable import A`, `package import A` and `import struct A.B`.
 IMPORT = re.compile(r"^[ \t]*(?:@\S+ +)*(?:\w+ +)?import +(?:(?:class|enum|func|let|protocol|struct|typealias|var) +)?(\w+)", re.MULTILINE)
@@ -97,6 +99,13 @@ def stray_value_calls(root: Path) -> Iterator[str]:
                     yield f"{path}:{number}: only {VALUE_FOLDERS[-1]} may encrypt or open a secret's value"
 
 
+def impurities(root: Path) -> Iterator[str]:
+    for file in sorted(root.glob("Sources/Engine/Raft/**/*.swift")):
+        for number, line in enumerate(file.read_text().splitlines(), 1):
+            if IMPURE.search(line.partition("//")[0]):
+                yield f"{file.relative_to(root)}:{number}: the consensus core must have no import, clock, task or randomness"
+
+
 def problems(root: Path) -> Iterator[str]:
     modules, picture = read_modules(root), list(read_picture((root / PAGE).read_text()))
     if picture:
@@ -108,6 +117,7 @@ def problems(root: Path) -> Iterator[str]:
         if way := way_to_nio(modules, name):
             yield f"{name} must not depend on NIO: {' imports '.join(way)}"
     yield from stray_value_calls(root)
+    yield from impurities(root)
 
 
 if __name__ == "__main__":

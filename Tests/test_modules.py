@@ -58,6 +58,10 @@ class ModulesTest(unittest.TestCase):
         self.assertIn("State imports NIOPosix", found({"Kernel/State/B.swift": "import NIOPosix"}))
         self.assertIn("State imports TLS imports NIOCore", found({"Kernel/State/B.swift": "import TLS"}))
 
+    def test_the_consensus_core_is_pure(self) -> None:
+        for line in ("internal import Glibc", "let now = ContinuousClock.now", "Task { tick() }", "let timeout = Int.random(in: 1...9)"):
+            self.assertIn("A.swift:1: the consensus core", found({"Engine/Raft/A.swift": line}))
+
     def test_values_are_opened_in_one_folder(self) -> None:
         self.assertIn("Secrets/API/A.swift:1: only", found({"Capabilities/Secrets/API/A.swift": "let value = keyring.decrypt(stored)"}))
 

@@ -72,7 +72,7 @@ for block in range(10):
         disk.remove()
 
 
-@pytest.mark.skipif(clock.LIBRARY is None, reason="libfaketime is not installed")
+@pytest.mark.skipif(clock.LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 def test_a_clock_jumps_while_a_program_runs_and_the_monotonic_one_does_not(tmp_path: Path) -> None:
     moved = clock.Clock(tmp_path / "clock")
     ask = "import sys,time\nfor _ in sys.stdin: print(time.time(), time.monotonic(), flush=True)"

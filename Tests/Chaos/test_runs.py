@@ -10,9 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import LONG
+
 REPOSITORY = Path(__file__).resolve().parents[2]
 FAKE = Path(__file__).with_name("fake_conclave.py")
-LONG = pytest.mark.skipif(not os.environ.get("CONCLAVE_LONG"), reason="./Tests/run --long has it")
 
 
 def chaos(state: Path, *options: str, lie: str = "") -> subprocess.CompletedProcess[str]:
@@ -32,7 +33,8 @@ def leftovers(state: Path) -> list[str]:
     return left + ([f"mounts below {state}"] if str(state) in mounts else [])
 
 
-@pytest.mark.parametrize("network", [[], pytest.param(["--loopback"], marks=LONG)], ids=["namespaces, if root allows", "loopback"])
+@LONG
+@pytest.mark.parametrize("network", [[], ["--loopback"]], ids=["namespaces, if root allows", "loopback"])
 def test_an_honest_cluster_passes_under_every_fault_and_nothing_is_left(tmp_path: Path, network: list[str]) -> None:
     done = chaos(tmp_path, "--seconds", "25", *network)
     assert done.returncode == 0, done.stdout + done.stderr
@@ -45,7 +47,10 @@ def test_an_honest_cluster_passes_under_every_fault_and_nothing_is_left(tmp_path
 
 @pytest.mark.parametrize(
     ("lie", "shown"),
-    [("stale", "VIOLATION register"), ("lost", "acknowledged, and lost"), pytest.param("twice", "said to be not executed, and it was", marks=LONG)])
+    [
+        ("stale", "VIOLATION register"), pytest.param("lost", "acknowledged, and lost", marks=LONG),
+        pytest.param("twice", "said to be not executed, and it was", marks=LONG),
+    ])
 def test_a_lie_is_found_and_its_traces_are_kept(tmp_path: Path, lie: str, shown: str) -> None:
     done = chaos(tmp_path, "--seconds", "8", "--nemeses", "kill", lie=lie)
     assert done.returncode == 1, done.stdout + done.stderr
@@ -62,6 +67,7 @@ def test_a_cluster_that_does_not_start_says_nothing_about_promises(tmp_path: Pat
     assert "says nothing about the cluster" in done.stderr
 
 
+@LONG
 def test_histories_hold_no_values(tmp_path: Path) -> None:
     done = chaos(tmp_path, "--seconds", "3", "--nemeses", "transfer", "--keep", "--loopback")
     assert done.returncode == 0, done.stdout + done.stderr

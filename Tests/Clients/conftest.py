@@ -12,48 +12,26 @@ from typing import Any, Callable, Iterator, Union
 import pytest
 
 from support.cluster import Cluster, Crashes
-from support.node import MARKER, REPOSITORY, Node, new_name, new_token, new_value
+from support.marks import IS_LONG
+from support.node import MARKER, Node, new_name, new_token, new_value
 
 # What holds whichever node answers. The other files are about one process: its sockets, its files, its stops.
-API = {
-    f"test_{part}.py"
-    for part in ("batch", "caching", "create", "delete_restore", "errors", "labels", "list", "policies", "refused_operations", "tags", "values")
-}
-
-# What a file's mark `about` can name: a capability, a program, or the kernel for what is true of every capability.
-SUBJECTS = {"kernel"} | {
-    module.name.lower()
-    for module in (*REPOSITORY.glob("Sources/Capabilities/[A-Z]*"), *REPOSITORY.glob("Sources/Programs/[A-Z]*"))
-    if any(module.rglob("*.swift"))
-}
-# About all that a release stores and sends. They need no mark.
-OF_RELEASES = {"test_releases.py", "test_upgrade.py"}
+API = {f"test_{part}.py" for part in ("batch", "delete_restore", "labels")}
+if IS_LONG:
+    API |= {f"test_{part}.py" for part in ("caching", "create", "errors", "list", "policies", "refused_operations", "tags", "values")}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--cluster", action="store_true", help="only the tests of the API, against three nodes that are killed and come back")
-    parser.addoption("--real", action="store_true", help="only the tests that are marked `real`; without this they are left out")
-    parser.addoption("--about", action="append", choices=sorted(SUBJECTS), help="only the tests about this; can be repeated")
 
 
-def subjects(test: Any) -> set:
-    return {subject for mark in test.iter_markers("about") for subject in mark.args}
-
-
-def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """A test without a subject is not collected, for `./Tests/run NAME` would miss it."""
-    found, file = subjects(metafunc.definition), metafunc.definition.path.name
-    if file not in OF_RELEASES and not (found and found <= SUBJECTS):
-        pytest.fail(f"{file} needs `pytestmark = pytest.mark.about(...)` with some of: {', '.join(sorted(SUBJECTS))}", pytrace=False)
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    return True if config.getoption("--cluster") and collection_path.is_file() and collection_path.name not in API else None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list) -> None:
     def is_chosen(item: pytest.Item) -> bool:
-        if config.getoption("--cluster") and (item.path.name not in API or "make_node" in item.fixturenames):
-            return False
-        if config.getoption("--about") and subjects(item).isdisjoint(config.getoption("--about")):
-            return False
-        return bool(item.get_closest_marker("real")) == config.getoption("--real")
+        return not config.getoption("--cluster") or (item.path.name in API and "make_node" not in item.fixturenames)
 
     config.hook.pytest_deselected(items=[item for item in items if not is_chosen(item)])
     items[:] = filter(is_chosen, items)

@@ -10,6 +10,7 @@ import pytest
 from support.functions import policy
 from support.identities import as_somebody
 from support.keys import let, make_key, outcome
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_value
 from support.operator import conclave, refusal
 
@@ -122,6 +123,7 @@ def test_a_grant_opens_keys_only_for_its_secrets(node: Node, folder: str) -> Non
     assert holder.reads(f"{folder}/a") and not holder.reads(other)
 
 
+@LONG
 def test_grants_add_up_when_run_at_once_and_beyond_the_inline_limit(node: Node, folder: str) -> None:
     holder, second = Holder(node), Holder(node)
     names = [f"{folder}/{name}" for name in ("a.b", "a_b", "A.b", "c", "d", "e", "f", "g", "h", "i", "j")]

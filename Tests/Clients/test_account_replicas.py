@@ -11,12 +11,13 @@ from support.audit import AUDITED
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding
 from support.identities import as_somebody, document
+from support.marks import LONG
 from support.node import ACCOUNT, REGION, Node, new_name
 from support.operator import conclave
 from support.refusals import refusal
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas"), pytest.mark.xdist_group("account-replicas")]
+pytestmark = pytest.mark.about("replicas")
 
 OTHER = "210987654321"
 NO_KMS = "Access to KMS is not allowed"
@@ -176,6 +177,7 @@ def test_every_right_is_needed(pair):
     assert pair.of_replica()["ReplicationStatus"] == "Pending" and pair.of_primary() is None
 
 
+@LONG
 def test_a_disabled_key_holds_the_replica_up(pair):
     pair.associate()
     pair.until("InSync")
@@ -231,6 +233,7 @@ def test_each_account_has_it_on_record(pair):
         assert pair.replica in events(ours, pair.primary)[name]
 
 
+@LONG
 def test_three_nodes_copy_while_keys_rotate_and_after_their_leader_is_killed(tmp_path):
     def status() -> dict:
         return json.loads(conclave("cluster", "status", "--data-dir", follower.data, "--format", "json").stdout)

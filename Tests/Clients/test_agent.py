@@ -31,6 +31,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from support.certificates import Authority
+from support.marks import LONG
 from support.node import Node, executable, new_value, plain_environment
 from support.waiting import wait_for
 
@@ -253,7 +254,7 @@ def test_a_client_runs_the_agent_by_itself(cluster, pod, tmp_path):
     """`credential_process`: no agent runs, and the token is read anew."""
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "v4lue"}
     configuration = tmp_path / "config"
-    configuration.write_text(f"[default]\ncredential_process = {executable()} agent credentials --role-session-name by-hand\n")
+    configuration.write_text(f"[default]\ncredential_process = '{executable()}' agent credentials --role-session-name by-hand\n")
     environment = plain_environment(
         HOME=str(tmp_path), **cluster.environment, AWS_CONFIG_FILE=str(configuration), AWS_SHARED_CREDENTIALS_FILE=os.devnull,
         AWS_EC2_METADATA_DISABLED="true", AWS_DEFAULT_REGION="eu-test-1", CONCLAVE_AGENT_CONFIG=str(tmp_path / "agent.yaml"))
@@ -301,6 +302,7 @@ def test_only_this_machine_with_the_token_gets_credentials(start, pod):
     assert "refused to give out credentials" in agent.log.read_text()
 
 
+@LONG
 def test_a_crowd_that_says_nothing_is_sent_away(start, pod):
     agent = start(pod)
     port = int(agent.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split(":")[2].split("/")[0])
@@ -324,6 +326,7 @@ def test_a_crowd_that_says_nothing_is_sent_away(start, pod):
 # ---------------------------------------------------------------- renewal
 
 
+@LONG
 def test_old_credentials_are_given_out_as_long_as_they_are_good(start, pod, cluster):
     cluster.lifetime = 8
     agent = start(pod)

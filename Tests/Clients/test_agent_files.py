@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import test_agent
+from support.marks import LONG
 from support.node import executable, plain_environment
 from support.waiting import wait_for
 from test_agent import ROLE, Agent, Cluster
@@ -323,6 +324,7 @@ def test_a_mode_that_is_put_back_needs_no_reload(start, pod, cluster, tmp_path):
     assert told.read_text() == "\n"
 
 
+@LONG
 def test_failures_do_not_slow_the_other_secrets(start, pod, cluster, tmp_path):
     """Eight looks take 8 s. With pauses that double they would take more than 90."""
     start(pod, "--refresh-seconds", "1", "--secret", f"missing={tmp_path}/m", "--secret", f"x={tmp_path}/x", "--reload-command", "false")

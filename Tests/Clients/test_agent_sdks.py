@@ -32,7 +32,7 @@ def test_debians_ruby_sdk_works_with_a_users_key(start, node: Node):
     # As the manual advises for it.
     agent.lines.update(AWS_ACCESS_KEY_ID=node.access_key_id, AWS_SECRET_ACCESS_KEY=node.secret_access_key)
     script = (
-        f"require 'aws-sdk-core'; credentials = Aws::ProcessCredentials.new('{executable()} agent credentials');"
+        f"require 'aws-sdk-core'; credentials = Aws::ProcessCredentials.new('\"{executable()}\" agent credentials');"
         "puts Aws::STS::Client.new(credentials: credentials, endpoint: ENV.fetch('AWS_ENDPOINT_URL')).get_caller_identity.arn")
     assert agent.run(*ruby, script).endswith(":root")
 

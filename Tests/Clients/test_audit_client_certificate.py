@@ -15,6 +15,7 @@ from support.audit import AUDITED, metrics, receiving
 from support.certificates import Authority
 from support.company import certify, free_port, key_of, listens
 from support.debian import unpacked
+from support.marks import LONG
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 
@@ -45,6 +46,7 @@ def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
             process.kill()
 
 
+@LONG
 @pytest.mark.parametrize("driver", ["gtls", pytest.param("ossl", marks=pytest.mark.real)])
 def test_rsyslog_takes_the_records_of_a_node_that_it_knows(make_node, tmp_path: Path, driver: str) -> None:
     root, received = certify(tmp_path, "root"), tmp_path / "received"

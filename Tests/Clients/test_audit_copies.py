@@ -127,6 +127,7 @@ def test_a_damaged_file_is_restored_in_both_directions(cluster):
     wait_for_no_finding(holder, "audit-copy-damaged", "node 2")
 
 
+@LONG
 def test_damage_without_a_good_copy_stays_until_it_is_accepted(cluster):
     source = cluster.nodes[1]
     name, _ = read_through(source)

@@ -9,6 +9,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 
+from harness.program import read_status
 from support.audit import AUDITED, awaited, metrics, receiving, records, run, told, verdicts, wait_until_anchored
 from support.certificates import Authority
 from support.cluster import Cluster
@@ -16,7 +17,7 @@ from support.disk import small_file_system
 from support.marks import LONG
 from support.node import Node, new_name, new_token
 from support.operator import conclave
-from support.release import has_one_state, status
+from support.release import has_one_state
 from support.waiting import wait_for
 from support.wire import Closed
 
@@ -102,6 +103,7 @@ def test_a_file_that_is_missing_between_two_others_is_called_so(audited):
     assert (finding["problem"], finding["file"]) == ("its file is missing", middle.name)
 
 
+@LONG
 def test_an_older_copy_stays_found_while_the_trail_grows_over_it(audited):
     call(audited.start(), 10)
     [file] = (audited.data / "audit").glob("*.records")
@@ -148,6 +150,7 @@ def test_after_a_kill_each_answer_and_each_write_has_one_record(audited):
     assert first_bad(audited) == []
 
 
+@LONG
 def test_a_busy_follower_pays_its_debts_and_leaves_each_write_one_record(tmp_path):
     cluster = Cluster(tmp_path, options=AUDITED)
     try:
@@ -162,7 +165,7 @@ def test_a_busy_follower_pays_its_debts_and_leaves_each_write_one_record(tmp_pat
         client = leader.client()
         for _ in range(64):
             client.create_secret(Name=new_name())
-        wait_for(lambda: has_one_state(status(leader.binary, leader)), 60, "one state", every=0.2)
+        wait_for(lambda: has_one_state(read_status(leader.data)), 60, "one state", every=0.2)
         assert [verdict["state"] for verdict in verdicts(leader)] == ["intact"] * 3
     finally:
         cluster.end()
@@ -186,6 +189,7 @@ def all_follow(node):
     return "leader" in seen and all(row.get("leader") == seen["leader"] for row in seen["nodes"])
 
 
+@LONG
 def test_a_leader_that_cannot_write_steps_aside_and_a_lost_node_is_missed(tmp_path):
     cluster = Cluster(tmp_path, options=AUDITED)
     try:
@@ -232,6 +236,7 @@ def test_a_node_that_continues_counts_the_gap(audited):
     assert first_bad(audited) == []
 
 
+@LONG
 def test_on_a_full_disk_the_reserve_is_used_and_then_calls_are_refused(audited):
     with ExitStack() as stack:
         disk = stack.enter_context(small_file_system(audited.data / "audit", 32))
@@ -272,6 +277,7 @@ def test_a_disk_that_is_full_has_room_for_the_record_of_a_deletion(audited):
         assert first_bad(audited) == []
 
 
+@LONG
 def test_nothing_is_deleted_before_the_sinks_have_it(audited, tmp_path):
     authority = Authority(tmp_path)
     (tmp_path / "header").write_text("Bearer word\n")

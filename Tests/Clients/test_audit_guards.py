@@ -12,7 +12,7 @@ from support.audit import AUDITED, Receiver, awaited, metrics, receiving, record
 from support.certificates import Authority
 from support.identities import as_somebody
 from support.keys import neighbour, outcome, user
-from support.marks import LONG
+from support.marks import LONG, long_cases
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
@@ -24,7 +24,7 @@ def audited(make_node):
     return make_node(options=AUDITED, log_level="info")
 
 
-@pytest.mark.parametrize("place", [2, 40, -5, -1], ids=["length", "text", "link", "end"])
+@pytest.mark.parametrize("place", [2, *long_cases(40, -5, -1)], ids=["length", "text", "link", "end"])
 def test_records_behind_a_damaged_byte_outlive_a_restart(audited, place):
     client = audited.start().client()
     client.list_secrets()
@@ -99,6 +99,7 @@ def test_the_longest_tags_are_on_record(audited):
     assert len(records(audited, "--action", "CreateSecret")[0]["requestParameters"]["tags"]) == 50
 
 
+@LONG
 def test_refused_calls_are_small_on_record_and_counted_beyond_a_share(audited):
     audited.start(options=["--audit-keep-bytes", str(4 << 20)]).client().create_secret(Name="early")
     outsider = neighbour(audited)

@@ -76,6 +76,7 @@ def test_the_first_call_of_each_node_is_on_record(cluster):
     assert not shown(cluster.nodes[0], "audit-off")
 
 
+@LONG
 def test_a_search_without_a_match_hints_at_the_given_filters_only(cluster):
     def search(*options):
         done = conclave("audit", "search", "--data-dir", cluster.nodes[0].data, *options)
@@ -122,6 +123,7 @@ def test_all_nodes_follow_the_switch_and_both_changes_are_on_record(cluster):
     wait_for_no_finding(first, "audit-off")
 
 
+@LONG
 def test_under_load_each_answer_while_it_is_on_has_one_record(cluster):
     first = cluster.nodes[0]
     is_over, answered = Event(), []
@@ -203,6 +205,7 @@ def test_a_nodes_own_setting_wins_and_is_named(cluster):
     assert last_stop(first, 1)["switchedOffBy"].endswith(" on node 3")
 
 
+@LONG
 @pytest.mark.parametrize("source", ["data directory", "snapshot"])
 def test_a_cluster_of_an_earlier_release_stays_off_until_it_is_switched(tmp_path, request, source):
     unpack(max(LEFT.glob("0.8*.tar.xz")), tmp_path)

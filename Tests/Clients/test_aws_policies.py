@@ -11,6 +11,7 @@ import pytest
 
 from support.functions import TRUST, policy
 from support.keys import Somebody, make_key, outcome, user
+from support.marks import LONG
 from support.node import executable, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
@@ -26,7 +27,7 @@ DENIED = "AccessDeniedException"
 
 @pytest.fixture
 def last() -> str:
-    return previous("--last") or pytest.skip("no executable of the last release: see ./Cluster/previous")
+    return previous("--last")
 
 
 def manual(heading: str) -> str:
@@ -77,6 +78,7 @@ def test_only_the_policy_for_clients_reads_values(node, sm):
         assert outcome(somebody.sm.put_secret_value, SecretId=name, SecretString="x") == DENIED
 
 
+@LONG
 def test_the_recipe_for_people_works_as_the_manual_has_it(node, sm, tmp_path):
     commands = [line for line in manual("Rights for people").replace("\\\n", " ").splitlines() if line.startswith("    ")]
     environment = {**node.client_environment(), "HOME": str(tmp_path), "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin"}
@@ -114,6 +116,7 @@ def test_the_new_ones_wait_for_the_end_of_the_upgrade(make_node, last):
     wait_for(lambda: outcome(iam.attach_user_policy, **attachment) == "ok", ARRIVES_SECONDS, "the policy to be attached")
 
 
+@LONG
 def test_the_new_ones_wait_for_a_region_that_shares_the_account(tmp_path, last):
     regions = Regions(tmp_path, away_binary=last)
     try:
@@ -133,6 +136,7 @@ def test_the_new_ones_wait_for_a_region_that_shares_the_account(tmp_path, last):
         regions.end()
 
 
+@LONG
 def test_accounts_that_use_a_new_one_are_not_shared_with_the_last_release(tmp_path, last):
     regions = Regions(tmp_path, away_binary=last)
     try:
@@ -156,6 +160,7 @@ def test_accounts_that_use_a_new_one_are_not_shared_with_the_last_release(tmp_pa
         regions.end()
 
 
+@LONG
 @pytest.mark.parametrize("options", [(), ("--own-endpoint", "none")], ids=["dialled", "dialling"])
 def test_accounts_that_use_a_new_one_are_shared_right_after_pairing(tmp_path, options):
     regions = Regions(tmp_path)

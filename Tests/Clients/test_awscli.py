@@ -77,6 +77,7 @@ def test_the_life_of_a_secret(aws, name, tmp_path):
     aws("get-secret-value", "--secret-id", name, fails_with="ResourceNotFoundException")
 
 
+@LONG
 def test_binary_from_a_file(aws, name, tmp_path):
     data = new_value().encode() + bytes(range(256))
     given = tmp_path / "key.bin"
@@ -85,12 +86,14 @@ def test_binary_from_a_file(aws, name, tmp_path):
     assert base64.b64decode(aws("get-secret-value", "--secret-id", name)["SecretBinary"]) == data
 
 
+@LONG
 def test_tags(aws, secret, name):
     assert aws("tag-resource", "--secret-id", name, "--tags", "Key=a,Value=1", "Key=b,Value=2") is None
     assert aws("untag-resource", "--secret-id", name, "--tag-keys", "a") is None
     assert aws("describe-secret", "--secret-id", name)["Tags"] == [{"Key": "b", "Value": "2"}]
 
 
+@LONG
 def test_lists_and_batches(aws, secret, name, value):
     listed = aws("list-secrets", "--filters", f"Key=name,Values={name}", "--sort-order", "desc", "--sort-by", "name")
     assert [entry["Name"] for entry in listed["SecretList"]] == [name]
@@ -143,6 +146,7 @@ def test_a_region_that_is_not_paired_is_refused(aws, secret, name):
     assert "not paired with another one for eu-west-1" in said
 
 
+@LONG
 def test_ending_what_a_secret_does_not_have(aws, secret, name):
     assert aws("cancel-rotate-secret", "--secret-id", name) == {"ARN": secret["ARN"], "Name": name}
     removed = aws("remove-regions-from-replication", "--secret-id", name, "--remove-replica-regions", "eu-west-1")
@@ -150,6 +154,7 @@ def test_ending_what_a_secret_does_not_have(aws, secret, name):
     aws("stop-replication-to-replica", "--secret-id", name, fails_with="InvalidParameterException")
 
 
+@LONG
 def test_errors_show_their_texts(aws, secret, name):
     assert "can't find the specified secret." in aws("get-secret-value", "--secret-id", "nothing/there", fails_with="ResourceNotFoundException")
     assert f"the secret {name} already exists." in aws("create-secret", "--name", name, fails_with="ResourceExistsException")

@@ -11,6 +11,7 @@ import pytest
 from support.cluster import Cluster
 from support.disk import mounted, small_file_system
 from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
+from support.marks import LONG
 from support.node import Node, new_value
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -36,6 +37,7 @@ def snapshots(directory: Path) -> list[Path]:
     return sorted(directory.glob("conclave-*Z.snapshot"))
 
 
+@LONG
 @pytest.mark.timeout(300)
 def test_whoever_leads_saves_and_any_node_opens_and_proves(tmp_path: Path) -> None:
     shared = tmp_path / "shared"
@@ -119,6 +121,7 @@ def failure(node: Node) -> str:
     return str(said)
 
 
+@LONG
 def test_a_directory_that_cannot_be_used_is_named_with_the_reason(make_node: Callable[..., Node], tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     for node, reason in [

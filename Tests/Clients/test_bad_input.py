@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from support.marks import LONG
 from support.node import MARKER, new_name, new_token, new_value
 from support.raw import KIB, LATE_SECONDS, answers_until_closed, assert_refused_and_closed, read_request
 from support.waiting import wait_for
@@ -270,6 +271,7 @@ def test_random_bytes_over_tls(node):
             assert not connection.buffer or connection.buffer.startswith(b"HTTP/1.1 4"), connection.buffer
 
 
+@LONG
 def test_random_mutations_of_a_good_request(node, secret, value):
     """Bytes removed, doubled and changed at random places: never an answer with the value, never a hang."""
     seed = 812946105

@@ -116,7 +116,6 @@ def test_a_node_is_not_kept_aside_by_peers_that_are_gone(tmp_path):
         cluster.end()
 
 
-@LONG
 def test_an_old_backup_of_a_disk_is_refused(cluster, tmp_path):
     node = follower(cluster)
     assert node.stop() == 0
@@ -135,6 +134,7 @@ def test_an_old_backup_of_a_disk_is_refused(cluster, tmp_path):
     cluster.wait_until_healthy()
 
 
+@LONG
 def test_a_backup_of_the_present_life_is_refused_too(cluster, tmp_path):
     """As a snapshot of the machine is, which nobody stops for it."""
     node = follower(cluster)
@@ -159,7 +159,7 @@ def test_a_backup_of_the_present_life_is_refused_too(cluster, tmp_path):
 # ---------------------------------------------------------------- clocks
 
 
-@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 @pytest.mark.parametrize("seconds", [60, -60])
 @LONG
 def test_clocks_apart_by_a_minute_are_told_and_harm_nothing(cluster, seconds):
@@ -182,7 +182,7 @@ def test_clocks_apart_by_a_minute_are_told_and_harm_nothing(cluster, seconds):
     cluster.wait_until_healthy()
 
 
-@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 @LONG
 def test_renewed_certificates_are_not_used_behind_the_back_of_a_node_that_is_away(tmp_path):
     """It could not know the new keys, and would refuse everybody."""
@@ -273,6 +273,7 @@ def test_a_leader_whose_disk_hangs_gives_way_and_comes_back(cluster, disk):
 # ---------------------------------------------------------------- another cluster
 
 
+@LONG
 def test_who_belongs_to_another_cluster_is_told_so(cluster, make_node):
     stranger = make_node().start()
     # A client that trusts our authority and brings a key of theirs, of the same id as ours.

@@ -14,7 +14,7 @@ from support.kubernetes import HELM
 from support.node import REPOSITORY, executable, plain_environment
 from support.programs import conda
 
-pytestmark = [pytest.mark.about("kubernetes"), pytest.mark.xdist_group("chart")]
+pytestmark = pytest.mark.about("kubernetes")
 
 CHART = REPOSITORY / "Deploy/helm/conclave"
 # It would end a YAML string, add a member, and make Kubernetes expand a variable.

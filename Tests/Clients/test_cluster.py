@@ -27,6 +27,7 @@ def load(cluster):
     made.end()
 
 
+@LONG
 def test_a_rolling_restart(cluster, load):
     for node in cluster.nodes:
         assert node.stop() == 0

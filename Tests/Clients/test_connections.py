@@ -9,6 +9,7 @@ import threading
 
 import pytest
 
+from support.marks import LONG
 from support.node import new_name, new_token, new_value
 from support.waiting import wait_for
 from support.wire import Closed, LastWords
@@ -130,6 +131,7 @@ def test_boto3_through_localhost(node, secret, value):
         pytest.fail(f"a signed Host of localhost is refused: {error}")
 
 
+@LONG
 def test_hundreds_of_connections_at_once(node, secret, value):
     wanted = 400
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)

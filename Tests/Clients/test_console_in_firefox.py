@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,7 +11,7 @@ import pytest
 
 from support.audit import AUDITED
 from support.node import new_value
-from support.programs import conda
+from support.programs import conda, system_program
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("console"), pytest.mark.real]
@@ -60,8 +59,7 @@ class Firefox:
 def firefox(tmp_path: Path) -> Iterator[Firefox]:
     geckodriver = conda("geckodriver") / "bin/geckodriver"
     webdriver = pytest.importorskip("selenium.webdriver", reason="selenium needs Python 3.10")
-    program = shutil.which("firefox-esr")
-    assert program, "no Firefox here: install Debian's package firefox-esr"
+    program = system_program("firefox-esr", "firefox-esr")
     options = webdriver.FirefoxOptions()
     options.binary_location, options.accept_insecure_certs = program, True
     options.add_argument("-headless")

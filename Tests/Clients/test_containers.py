@@ -166,6 +166,7 @@ def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     use_runner(containers[-1], first, "node-1", key, tmp_path)
 
 
+@LONG
 @pytest.mark.skipif(not can_change_hosts(), reason="pods cannot have names here")
 def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     """Its pods join by the tokens of their service account. One that has lost its data comes back by itself, and more join when the set grows."""

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.program import read_status
 from support import audit
 from support.cluster import Cluster
 from support.copies import OldSnapshot, is_accepted, operate, replace_seal, run
@@ -15,7 +16,7 @@ from support.findings import follow, wait_for_finding, wait_for_no_finding
 from support.functions import STEPS, Turn, ask, command, receive, register, rotation
 from support.identities import as_somebody, document
 from support.identity_provider import IdentityProvider
-from support.marks import LONG
+from support.marks import LONG, long_cases
 from support.node import START_SECONDS, Node, executable, new_token, new_value
 from support.operator import refusal as sentence
 from support.refusals import refusal
@@ -41,10 +42,10 @@ def save(tmp_path: Path) -> Iterator[Callable[[Node], OldSnapshot]]:
 
 @pytest.fixture
 def last_release() -> str:
-    return previous("--last") or pytest.skip("no executable of that release: ./Tests/run --long builds it")
+    return previous("--last")
 
 
-@pytest.fixture(params=["this release", "last release"])
+@pytest.fixture(params=["this release", *long_cases("last release")])
 def release(request: pytest.FixtureRequest) -> str:
     """The executable that saves the snapshot."""
     return executable() if request.param == "this release" else request.getfixturevalue("last_release")
@@ -107,6 +108,7 @@ def test_a_restored_cluster_has_sessions_of_its_own(make_node, save, release):
     assert status(executable(), joiner)["rotations_paused"]
 
 
+@LONG
 def test_an_old_snapshot_and_its_seal_key_make_no_session_once_sessions_were_ended(make_node, save, release, tmp_path):
     production = make_node(binary=release).start()
     role, snapshot = make_admin_role(production), save(production)
@@ -154,7 +156,7 @@ def test_sessions_end_on_a_node_that_was_down_and_on_one_that_joins_later(tmp_pa
         down.kill()
         operate(watcher, "operator", "rotate-keys", "--end-sessions", "--no-wait")
         down.start(same_port=True)
-        wait_for(lambda: status(executable(), watcher)["keys"]["phase"] == "idle", 2 * START_SECONDS, "the rotation to end", every=0.2)
+        wait_for(lambda: read_status(watcher.data)["keys"]["phase"] == "idle", 2 * START_SECONDS, "the rotation to end", every=0.2)
         new = session(down)
         cluster.join()
         assert [(is_accepted(node, old), is_accepted(node, new)) for node in cluster.nodes] == [(False, True)] * 4
@@ -167,7 +169,7 @@ def test_sessions_end_on_a_node_that_was_down_and_on_one_that_joins_later(tmp_pa
 
         for _ in range(64):
             leader.client().create_secret(Name=new_token())
-        wait_for(lambda: has_one_state(status(executable(), leader)), START_SECONDS, "one state", every=0.2)
+        wait_for(lambda: has_one_state(read_status(leader.data)), START_SECONDS, "one state", every=0.2)
     finally:
         cluster.end()
 

@@ -11,9 +11,10 @@ import pytest
 from support.database_program import SET, SET_ALREADY, WORKS, after, ask, refuse, rotate, without_notes
 from support.databases import Database, Login, MariaDB, MySQL, servers, serving
 from support.debian import unpacked
+from support.marks import LONG
 from support.node import new_value
 
-pytestmark = pytest.mark.about("runner")
+pytestmark = [pytest.mark.about("runner"), LONG]
 
 PAIR = "alternating"
 ON_MARIADB = pytest.mark.parametrize("database", servers(MariaDB), indirect=True)

@@ -12,9 +12,10 @@ from harness.network import free_ports
 from support.database_program import CHECKED, SET, after, ask, refuse, rotate
 from support.databases import AS_USER, Database, Login, PostgreSQL, PostgreSQL18, servers, serving
 from support.debian import unpacked
+from support.marks import LONG
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("runner")
+pytestmark = [pytest.mark.about("runner"), LONG]
 
 PAIR = "alternating"
 

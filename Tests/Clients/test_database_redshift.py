@@ -7,8 +7,9 @@ import pytest
 
 from support.database_program import after, ask, refuse, rotate
 from support.databases import ERRORS, Database, Login, PostgreSQL, servers, serving
+from support.marks import LONG
 
-pytestmark = pytest.mark.about("runner")
+pytestmark = [pytest.mark.about("runner"), LONG]
 
 PAIR = "alternating"
 

@@ -32,8 +32,9 @@ SINGLE, ALTERNATING = "single-user", "alternating-users"
 BOTH = pytest.mark.parametrize("users", [SINGLE, ALTERNATING])
 TEMPLATES = os.environ.get("CONCLAVE_ROTATION_TEMPLATES", "")
 NEEDS_TEMPLATES = pytest.mark.skipif(
-    not TEMPLATES, reason="CONCLAVE_ROTATION_TEMPLATES names no copy of aws-samples/aws-secrets-manager-rotation-lambdas")
-FUNCTIONS = pytest.mark.parametrize("is_template", [pytest.param(False, id="ready-made"), pytest.param(True, id="template", marks=NEEDS_TEMPLATES)])
+    not TEMPLATES, reason="on request: set CONCLAVE_ROTATION_TEMPLATES to a copy of aws-samples/aws-secrets-manager-rotation-lambdas")
+FUNCTIONS = pytest.mark.parametrize(
+    "is_template", [pytest.param(False, id="ready-made"), pytest.param(True, id="template", marks=[LONG, NEEDS_TEMPLATES])])
 SECONDS = 90
 
 
@@ -132,6 +133,7 @@ def test_the_new_password_works_and_old_ones_end(conclave: Node, database: Datab
     assert not found
 
 
+@LONG
 @FUNCTIONS
 def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, database: Database, is_template: bool) -> None:
     """Each pool keeps replacing its oldest connection, with what its cache says, and never tries twice."""
@@ -169,6 +171,7 @@ def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, dat
             pool.result()
 
 
+@LONG
 def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: Database) -> None:
     secrets = [Secret(conclave, database, users) for users in (SINGLE, ALTERNATING)]
     with database.down():
@@ -189,6 +192,7 @@ def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: D
     assert all(map(database.accepts, pending))
 
 
+@LONG
 @BOTH
 def test_a_wrong_password_changes_nothing_until_it_is_put_right(conclave: Node, database: Database, users: str) -> None:
     secret = Secret(conclave, database, users)
@@ -203,6 +207,7 @@ def test_a_wrong_password_changes_nothing_until_it_is_put_right(conclave: Node, 
     assert rotated != secret.first and database.accepts(rotated)
 
 
+@LONG
 @BOTH
 def test_the_network_is_cut_between_set_and_test(conclave: Node, database: Database, users: str) -> None:
     healed = threading.Event()

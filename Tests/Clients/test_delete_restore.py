@@ -8,6 +8,7 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
+from support.marks import LONG
 from support.node import ACCOUNT, REGION, new_name, new_value
 from support.refusals import MARKED_FOR_DELETION, NOT_FOUND, refusal
 from support.stages import labels
@@ -154,7 +155,7 @@ def test_changes_on_a_marked_secret_are_refused(sm, secret):
 # ---------------------------------------------------------------- deletions that come due
 
 FAKETIME = next(iter(glob.glob("/usr/lib/*/faketime/libfaketime.so.1")), None)
-with_another_clock = pytest.mark.skipif(FAKETIME is None, reason="Debian's package faketime is not installed")
+with_another_clock = pytest.mark.skipif(FAKETIME is None, reason="libfaketime is missing: apt-get install faketime")
 
 
 def start_later(node, later: timedelta):
@@ -219,6 +220,7 @@ def test_planned_deletions_happen_when_their_day_comes_and_not_before(make_node)
     node.kill()
 
 
+@LONG
 @with_another_clock
 def test_a_deletion_comes_due_while_the_node_runs(make_node):
     node = make_node().start()

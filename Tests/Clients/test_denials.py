@@ -19,11 +19,12 @@ import pytest
 from support.denials import DIRECT, PATHS, REPLICAS, TAGS, Row, Scene, World, denials
 from support.functions import Turn, policy
 from support.keys import let
+from support.marks import sample
 from support.node import new_name, new_token, new_value
 from support.regions import AWAY, Regions
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("iam", "secretsmanager", "parameterstore"), pytest.mark.xdist_group("denials")]
+pytestmark = pytest.mark.about("iam", "secretsmanager", "parameterstore")
 
 READ, ROTATE = "secretsmanager:GetSecretValue", "secretsmanager:RotateSecret"
 DECRYPT, WRITE = ("kms:Decrypt",), ("kms:GenerateDataKey", "kms:Decrypt")
@@ -280,9 +281,16 @@ def test_every_operation_of_the_server_is_in_the_table(make_node):
     assert not tested & others
 
 
-@pytest.mark.parametrize(
-    ("row", "path"),
-    [pytest.param(row, path, id=" ".join(filter(None, (row.operation, row.variant, "-", path)))) for row in ROWS for path in row.paths or DIRECT])
+MATRIX = [
+    pytest.param(row, path, id=" ".join(filter(None, (row.operation, row.variant, "-", path)))) for row in ROWS for path in row.paths or DIRECT]
+
+
+def traits(row: Row, path: str) -> set:
+    """The default run has every row on an open path, and every path with a read and with a change."""
+    return {("closed", path)} if path in row.closed else {(row.operation, row.variant), (path, row.returns_value)}
+
+
+@pytest.mark.parametrize(("row", "path"), sample(MATRIX, traits))
 def test_each_deny_refuses_the_call_and_without_it_the_call_succeeds(world, row, path):
     scene = Scene(world, row)
     PATHS[path](scene)

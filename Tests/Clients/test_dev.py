@@ -11,6 +11,7 @@ import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -21,8 +22,7 @@ from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS, executable, pl
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 
-# In one process: two clusters that are made at once may choose the same ports.
-pytestmark = [pytest.mark.about("dev"), pytest.mark.xdist_group("ports of ./Cluster/up")]
+pytestmark = pytest.mark.about("dev")
 
 TOOLS = Path(sys.executable).parent
 
@@ -116,6 +116,17 @@ def test_the_printed_lines_reach_a_first_secret(dev: Callable[..., Dev]) -> None
     assert running.end() == 0
     assert not runs(node)
     assert [path.name for path in running.scratch.iterdir() if path.name != ".aws"] == ["shown"]
+
+
+def test_clusters_that_start_at_once_choose_different_ports(tmp_path: Path, request: pytest.FixtureRequest) -> None:
+    def start(name: str) -> str:
+        (tmp_path / name).mkdir()
+        running = Dev(tmp_path / name, "--no-runner")
+        request.addfinalizer(running.end)
+        return (running.environment_file.parent / "node-1" / "listen").read_text()
+
+    with ThreadPoolExecutor() as pool:
+        assert len(set(pool.map(start, "abc"))) == 3
 
 
 @LONG
@@ -240,6 +251,7 @@ def test_a_runner_comes_and_goes_with_the_cluster(dev: Callable[..., Dev], tmp_p
     wait_for(lambda: second.runner != crashed, START_SECONDS, "the runner to be started again")
 
 
+@LONG
 def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:
     running = dev("--python", "/no/python")
     wait_for(lambda: "the runner has ended" in running.text, START_SECONDS, "the news")

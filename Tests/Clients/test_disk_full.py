@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from support.disk import small_file_system
+from support.marks import long_cases
 from support.node import Node, new_token, new_value
 from support.waiting import wait_for
 
@@ -65,7 +66,7 @@ class Written:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("reserve", [None, 0], ids=["with the usual reserve", "without a reserve, down to the last byte"])
+@pytest.mark.parametrize("reserve", [None, *long_cases(0)], ids=["with the usual reserve", "without a reserve, down to the last byte"])
 def test_writes_stop_reads_go_on_and_writes_resume(small_disk, tmp_path, reserve):
     options = [] if reserve is None else ["--reserve-free-bytes", str(reserve)]
     node = Node(tmp_path / "node", data=small_disk / "data", options=options)

@@ -15,13 +15,14 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from support import findings, functions
 from support.identity_provider import IdentityProvider
 from support.keys import key_policy, let, neighbour, user
+from support.marks import LONG
 from support.node import Node, new_name, new_token, with_options
 from support.operator import conclave
 from support.regions import AWAY, HOME, Regions
 from support.release import previous
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("secrets"), pytest.mark.xdist_group("expiry")]
+pytestmark = pytest.mark.about("secrets")
 
 NOW, DAY = int(time.time()), 86_400
 FAR = NOW + 400 * DAY
@@ -199,8 +200,9 @@ def test_a_long_list_is_counted_also_after_a_restart(regions, node, store):
     assert ([finding["subject"] for finding in first], rest["count"]) == (arns[:20], 5)
 
 
+@LONG
 def test_beside_the_last_release(tmp_path):
-    last = previous("--last") or pytest.skip("no executable of the last release: see ./Cluster/previous")
+    last = previous("--last")
     regions = Regions(tmp_path, away_binary=last)
     new, old = regions.home, regions.away
 

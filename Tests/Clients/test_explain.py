@@ -11,6 +11,7 @@ import boto3
 import pytest
 
 from support.keys import let, make_key
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 
@@ -155,6 +156,7 @@ def test_a_refusal_says_what_to_do(node, principal, action, resource, more, sent
     assert sentence in refusal(run(node, principal, action, resource, *more))
 
 
+@LONG
 def test_five_commands_lead_to_an_application_that_reads_one_secret(node, tmp_path):
     """Those of docs/use/access.md, as they stand there."""
     text = (Path(__file__).parents[2] / "docs/use/access.md").read_text()

@@ -8,6 +8,7 @@ import pytest
 from support.functions import policy, register
 from support.identities import as_somebody
 from support.keys import let, make_key, neighbour, outcome, user
+from support.marks import long_cases
 from support.node import ACCOUNT, new_name
 from support.operator import refusal
 from test_explain import READ, explain, run
@@ -118,7 +119,7 @@ def test_without_the_second_right_that_a_call_needs(scene):
     assert scene.differences(next(iter(scene.callers)), statement("Allow", "*"), *denials) == []
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", [0, 1, *long_cases(*range(2, 10))])
 def test_with_random_policies(scene, seed):
     dice = random.Random(seed)
     actions = [action for action, _, _ in scene.calls()]

@@ -15,13 +15,14 @@ from support.audit import metrics
 from support.identities import as_somebody, document
 from support.identity_provider import IdentityProvider
 from support.manual import blocks
+from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
 from support.regions import AWAY, Regions
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("secretsmanager", "iam"), pytest.mark.xdist_group("external secrets")]
+pytestmark = pytest.mark.about("secretsmanager", "iam")
 
 (RIGHTS,) = re.findall(r"--policy-document '([^']+)'", "".join(blocks("docs/use/pods.md", "With External Secrets Operator")))
 MANAGED = {"managed-by": "external-secrets"}
@@ -243,6 +244,7 @@ def test_a_token_with_further_audiences_is_refused(store: Store) -> None:
         store.session(store.provider.token(aud=["sts.amazonaws.com", "other"]))
 
 
+@LONG
 def test_a_push_secret_with_a_replica(tmp_path: Path) -> None:
     regions = Regions(tmp_path)
     try:

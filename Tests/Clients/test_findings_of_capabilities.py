@@ -12,6 +12,7 @@ import pytest
 
 from support.findings import SECONDS, WATCHED, follow, shown, status, wait_for_finding, wait_for_no_finding
 from support.functions import policy, register
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value
 from support.operator import conclave
 from support.runner import running
@@ -20,7 +21,7 @@ from support.waiting import wait_for
 from test_backups import schedule
 from test_status import on_a_terminal
 
-pytestmark = [pytest.mark.about("seals", "backups", "rotation", "iam"), pytest.mark.xdist_group("findings-of-capabilities")]
+pytestmark = pytest.mark.about("seals", "backups", "rotation", "iam")
 
 EVERYBODY = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}}
 PROVIDER = {
@@ -92,6 +93,7 @@ def test_the_key_of_the_only_seal_is_gone(troubled: Troubled) -> None:
     wait_for_no_finding(troubled.node, "seal-failing")
 
 
+@LONG
 def test_the_snapshot_directory_is_gone(troubled: Troubled) -> None:
     finding = wait_for_finding(troubled.node, "backup-missing", "node 1")
     assert "No such file" in finding["text"]

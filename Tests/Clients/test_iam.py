@@ -16,6 +16,7 @@ import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
+from support.marks import LONG
 from support.node import ACCOUNT, Node
 from support.waiting import wait_for
 
@@ -297,6 +298,7 @@ def test_the_simulator_decides_as_the_server_does(iam: Any, user: str) -> None:
     assert custom["EvaluationResults"][0]["EvalDecision"] == "allowed"
 
 
+@LONG
 def test_the_cli(node: Node, new: Iterator[str], tmp_path: Path) -> None:
     def aws(*arguments: str) -> dict:
         done = subprocess.run(

@@ -2,8 +2,6 @@
 from __future__ import annotations
 
 import json
-import os
-import shutil
 import subprocess
 import urllib.parse
 import urllib.request
@@ -15,6 +13,7 @@ import yaml
 from harness.network import free_ports
 from support.audit import metrics, records
 from support.cluster import Cluster
+from support.debian import find_promtool
 from support.functions import call
 from support.node import REPOSITORY, new_token
 from support.runner import Account, running
@@ -63,9 +62,7 @@ def test_the_size_of_the_trail_is_that_of_its_folder(make_node):
 @pytest.mark.real
 def test_prometheus_has_nothing_to_say_of_an_idle_cluster_with_a_runner(tmp_path):
     """Without their `for`, the rules fire as soon as their condition holds."""
-    promtool = os.environ.get("CONCLAVE_PROMTOOL") or shutil.which("promtool")
-    if not promtool:
-        pytest.skip("Prometheus is not there; ./Tests/run takes it from Debian's package")
+    promtool = find_promtool()
     rules = yaml.safe_load((REPOSITORY / "Deploy" / "watch" / "alerts.yaml").read_text())
     for group in rules["groups"]:
         # This one extrapolates six hours of the machine's disk, which other tests fill.

@@ -118,6 +118,7 @@ def agreed(files: list[Path]) -> list[Variables]:
     return [{name: value for name, value in one.items() if value and two.get(name) == three.get(name) == value} for one, two, three in readings]
 
 
+@LONG
 def test_without_a_dialect_a_line_is_read_as_documented_or_refused(node: Node, tmp_path: Path) -> None:
     results = imported(node, saved(tmp_path, list(TABLE)))
     assert {text: result.stored.get("A") for text, result in zip(TABLE, results)} == TABLE
@@ -156,6 +157,7 @@ def random_file(chance: random.Random) -> str:
     return "\n".join(["V0=first", *map(line, range(1, 12))])
 
 
+@LONG
 @pytest.mark.parametrize("dialect", [None, *DIALECTS])
 def test_random_files(node: Node, tmp_path: Path, dialect: str | None) -> None:
     chance = random.Random(1)
@@ -231,6 +233,7 @@ def test_a_reference_that_is_kept_as_text_gets_a_warning(node: Node, tmp_path: P
     assert {text: [line.split()[1] for line in result.warnings] for text, result in zip(warned, results)} == warned
 
 
+@LONG
 @pytest.mark.parametrize("dialect", [None, "python-dotenv", "node", "compose"])
 def test_a_missing_quotation_mark_is_refused_with_the_lines_that_were_not_read(node: Node, tmp_path: Path, dialect: str | None) -> None:
     text = 'A=1\nB="oops\nC=3\nD="4"\nE=5'
@@ -271,6 +274,7 @@ def test_the_output_of_sops_has_no_quotes_and_no_comments(node: Node, tmp_path: 
     assert result.stored == {"A": "pa ss #1", "B": '"q"', "C": "two\nlines", "D": " ${B} \\t ", "prod/e": "f"}
 
 
+@LONG
 @pytest.mark.parametrize("dialect", [None, "shell", "python-dotenv", "node", "compose", "sops"])
 def test_files_as_editors_save_them(node: Node, tmp_path: Path, dialect: str | None) -> None:
     text = "A=ü\n# c\nB=b\n"

@@ -65,6 +65,7 @@ def contents(ssm: Any, name: str) -> list[tuple]:
         for one in history(ssm, name)]
 
 
+@LONG
 def test_history_labels_and_tags_come_from_moto(node, ssm, tmp_path):
     path = new_path()
     with moto_server(tmp_path) as (endpoint, ca_file):

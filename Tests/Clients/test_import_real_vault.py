@@ -18,7 +18,7 @@ from support.programs import conda
 from support.vault import Import, serving
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("import"), pytest.mark.real, pytest.mark.xdist_group("vault")]
+pytestmark = [pytest.mark.about("import"), pytest.mark.real]
 VALUE = {"password": MARKER}
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave, refusal
 from support.programs import conda
@@ -43,6 +44,7 @@ def piped(node: Node, content: bytes, *arguments: str) -> subprocess.CompletedPr
     return subprocess.run([executable(), "import", *arguments, "-"], env=node.client_environment(), input=content, capture_output=True, timeout=60)
 
 
+@LONG
 @pytest.mark.parametrize("kind", ["env", "json"])
 def test_an_encrypted_file_is_refused_with_its_tool(node: Node, tmp_path: Path, kind: str) -> None:
     for tool, content in ENCRYPTED:

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from support.company import certify, key_of
+from support.marks import LONG
 from support.node import MARKER, Node, new_name
 from support.stages import versions
 from support.vault import DENIED, Import, Vault, serving
@@ -156,6 +157,7 @@ def test_a_path_that_vault_would_shorten_is_not_taken_for_another(take: Take, va
     assert all(result.endswith("redirected to another path") for result in run.secrets.values())
 
 
+@LONG
 def test_a_rate_limit_is_waited_out_with_progress(take: Take, vault: Vault) -> None:
     times: list[float] = []
 

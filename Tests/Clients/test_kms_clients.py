@@ -34,6 +34,7 @@ def run(environment, tmp_path):
     return printed
 
 
+@LONG
 def test_the_aws_cli(run, tmp_path, value):
     def kms(member, *arguments):
         return run(AWS, "kms", *arguments, "--output", "text", "--query", member).strip()

@@ -17,8 +17,7 @@ from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.operator import conclave
 
-# One process fills the accounts, once.
-pytestmark = [pytest.mark.about("iam"), pytest.mark.xdist_group("large-accounts")]
+pytestmark = [pytest.mark.about("iam"), LONG]
 
 # Release 0.8.0 has 2 and more; the same cost is 1.
 RATIO_MAX = 1.6
@@ -113,12 +112,10 @@ def encrypt_by_grant_after_a_change(account):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     "work", [create_and_delete_user, create_and_delete_alias, create_and_revoke_grant, list_aliases, list_grants, encrypt_by_grant_after_a_change])
-@LONG
 def test_it_costs_the_same_in_an_account_ten_times_as_large(quiet, accounts, work):
     assert_same_cost(quiet, accounts, work)
 
 
-@LONG
 @pytest.mark.timeout(1800)
 def test_so_do_roles_policies_keys_and_functions(quiet, accounts):
     def new_role(account, name):
@@ -157,7 +154,6 @@ def test_so_do_roles_policies_keys_and_functions(quiet, accounts):
 
 
 @pytest.mark.timeout(900)
-@LONG
 def test_pages_have_each_alias_key_and_grant_once(accounts):
     account = accounts[0]
     for operation, member, name, members in (

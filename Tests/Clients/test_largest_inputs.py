@@ -12,7 +12,7 @@ from support.audit import AUDITED
 from support.costs import MIB, Meter, model, request, signer, start_capped
 from support.keys import user
 from support.largest import Largest, text
-from support.marks import LONG
+from support.marks import LONG, long_cases
 from support.node import Node, new_token
 
 pytestmark = pytest.mark.about("kernel")
@@ -120,7 +120,7 @@ def test_every_operation_has_a_largest_input(operations):
 
 
 @pytest.mark.timeout(900)  # a debug build stores the largest zip file in a minute
-@pytest.mark.parametrize("service", SERVICES)
+@pytest.mark.parametrize("service", [SERVICES[0], *long_cases(*SERVICES[1:])])
 def test_the_largest_legal_input(meter, key, operations, service):
     faults = []
     for operation in modelled(operations, service):

@@ -89,6 +89,7 @@ def test_a_simulation_of_which_one_action_is_too_much_names_the_limit(meter):
 # ---------------------------------------------------------------- functions
 
 
+@LONG
 def test_the_zip_file_of_a_caller_without_rights_is_not_decoded(meter):
     """It is not even base64, which only a caller with rights is told."""
     node = meter.node
@@ -98,6 +99,7 @@ def test_the_zip_file_of_a_caller_without_rights_is_not_decoded(meter):
     assert cheaply(meter, lambda: create_function(node, root_key(node), body)).code == "SerializationException"
 
 
+@LONG
 @pytest.mark.parametrize("members", [
     lambda: {"Tags": {text(10_000): "v" for _ in range(4_000)}},
     lambda: {"Description": "a" * (66 * MIB)},
@@ -186,6 +188,7 @@ def test_a_page_of_long_documents_ends_early(own_node, operation, member):
     assert [len(page) for page in pages] == [8, 4] and [role["RoleName"] for page in pages for role in page] == names
 
 
+@LONG
 def test_a_page_of_the_largest_secrets_is_cheap(meter):
     node, prefix = meter.node, new_name()
     tags = [{"Key": f"{number}".ljust(128, "\U0001f511"), "Value": "\x01" * 256} for number in range(50)]

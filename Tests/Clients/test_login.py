@@ -21,7 +21,7 @@ from support.programs import conda
 from support.sign_in import Browser, ScriptedProvider, enable
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("login", "signin"), pytest.mark.xdist_group("login")]
+pytestmark = pytest.mark.about("login", "signin")
 
 PROFILE = ("--profile", "conclave")
 ADVICE = "run 'conclave login --profile conclave'"

@@ -143,6 +143,7 @@ def test_policy_changes_cannot_use_up_the_reserve_or_keep_a_key_alive(own_node):
     other.sm.put_resource_policy(SecretId="s", ResourcePolicy=policy(let(other.arn, "secretsmanager:*")))
 
 
+@LONG
 @pytest.mark.parametrize("low", [HOME, AWAY])
 def test_revocations_reach_another_region(tmp_path, request, low):
     regions = Regions(tmp_path)

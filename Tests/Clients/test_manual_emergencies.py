@@ -15,7 +15,6 @@ from botocore.exceptions import ClientError, ConnectionError, HTTPClientError, S
 
 from harness.sessions import new_client
 from support.manual import blocks
-from support.marks import LONG
 from support.packaged import PRODUCTION, Machine, Site
 from support.waiting import wait_for
 
@@ -68,7 +67,6 @@ def make(tmp_path: Path) -> Iterator[Callable[..., Production]]:
         site.end()
 
 
-@LONG
 def test_an_audit_file_is_damaged_and_then_a_majority_is_lost(make: Callable[..., Production]) -> None:
     cluster = make(3)
     survivor, *lost = cluster.nodes
@@ -105,7 +103,6 @@ def trail_of(node: Machine) -> bytes:
     return b"".join(file.read_bytes() for file in node.path("/var/lib/conclave").glob("audit-copies/**/*.records"))
 
 
-@LONG
 def test_all_nodes_are_lost(make: Callable[..., Production]) -> None:
     cluster = make()
     cluster.nodes[0].run("conclave operator snapshot save /mnt/conclave/last --data-dir /var/lib/conclave --seal-key-file /etc/conclave/seal.key")
@@ -120,7 +117,6 @@ def test_all_nodes_are_lost(make: Callable[..., Production]) -> None:
     assert read(api(node.wait_until("ok"), ca=cluster.nodes[0].path("/var/lib/conclave/tls/ca.pem"))) == "kept"
 
 
-@LONG
 def test_a_region_is_lost_and_failed_back_to(make: Callable[..., Production]) -> None:
     (us,), (eu,) = make().nodes, make(region="eu-west-1").nodes
     eu.run("umask 077; conclave region token create --data-dir /var/lib/conclave >token")
@@ -158,7 +154,6 @@ def test_a_region_is_lost_and_failed_back_to(make: Callable[..., Production]) ->
     both_read("at home again")
 
 
-@LONG
 def test_an_attack_with_a_stolen_access_key(make: Callable[..., Production]) -> None:
     cluster = make()
     (node,), iam = cluster.nodes, api(cluster.nodes[0], "iam")
@@ -199,7 +194,6 @@ def test_an_attack_with_a_stolen_access_key(make: Callable[..., Production]) -> 
     assert "CreateUser" in node.run(search, USER="root")
 
 
-@LONG
 def test_a_seal_key_is_stolen(make: Callable[..., Production]) -> None:
     (node,) = make().nodes
     old_ca = shutil.copy(node.path("/var/lib/conclave/tls/ca.pem"), node.home / "old-ca.pem")

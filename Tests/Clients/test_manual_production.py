@@ -10,7 +10,6 @@ import pytest
 import yaml
 
 from support.manual import blocks
-from support.marks import LONG
 from support.node import REPOSITORY
 from support.packaged import PRODUCTION, Site
 from support.waiting import wait_for
@@ -18,7 +17,6 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "runner")
 
 
-@LONG
 def test_the_page_leads_to_a_cluster_that_needs_no_attention(tmp_path: Path, request: pytest.FixtureRequest) -> None:
     site = Site(tmp_path)
     request.addfinalizer(site.end)

@@ -57,6 +57,7 @@ def wait_until_known(cluster: Cluster) -> None:
 # ---------------------------------------------------------------- addresses
 
 
+@LONG
 @pytest.mark.parametrize("count", [1, 2])
 def test_nodes_that_restart_at_other_addresses_come_back(cluster, count):
     """As long as one is where it was: those that moved call it, and so do the others."""
@@ -95,6 +96,7 @@ def test_a_node_joins_a_first_node_that_is_not_where_init_was_told(tmp_path):
         second.end()
 
 
+@LONG
 @pytest.mark.skipif(not can_change_hosts(), reason="a file cannot be mounted for one process here")
 def test_a_node_joins_by_a_name_of_which_one_address_answers(cluster, tmp_path):
     """As localhost often is: the first of its addresses is IPv6's, and nobody listens there."""
@@ -106,6 +108,7 @@ def test_a_node_joins_by_a_name_of_which_one_address_answers(cluster, tmp_path):
     cluster.remove(node)
 
 
+@LONG
 @pytest.mark.parametrize("address", ["0.0.0.0:0", "[::]:0"])
 def test_an_address_that_nobody_can_dial_is_not_announced(own_node, address):
     assert own_node.stop() == 0
@@ -125,6 +128,7 @@ def test_an_address_that_nobody_can_dial_is_not_announced(own_node, address):
 # ---------------------------------------------------------------- what a node missed
 
 
+@LONG
 def test_a_node_that_was_away_follows_a_leader_that_is_new_to_it(cluster):
     """The leader joined meanwhile, and only a leader could tell the node of it."""
     _, (away, gone) = cluster.leader_and_others()
@@ -171,6 +175,7 @@ def test_a_successor_that_is_about_to_answer_is_waited_for(cluster):
 # ---------------------------------------------------------------- the end of a membership
 
 
+@LONG
 def test_a_node_that_was_removed_while_it_was_away_ends_with_a_sentence(cluster):
     _, (away, *_) = cluster.leader_and_others()
     number = cluster.number(away)

@@ -18,8 +18,7 @@ from support.node import ACCESS_KEY_ID, ACCOUNT, REPOSITORY, START_SECONDS, STOP
 from support.operator import conclave
 from support.waiting import wait_for
 
-# In one process: two ./Cluster/up at once would take each other's ports while their nodes are down.
-pytestmark = [pytest.mark.about("dev", "kernel"), pytest.mark.xdist_group("ports of ./Cluster/up")]
+pytestmark = pytest.mark.about("dev", "kernel")
 
 SECRET = "0123456789abcdefghijABCDEFGHIJ+/01234567"
 
@@ -168,6 +167,7 @@ def environment_of(file: Path, **before: str) -> dict:
     return dict(entry.split("=", 1) for entry in shown.stdout.split("\0") if "=" in entry)
 
 
+@LONG
 @pytest.mark.timeout(600)
 def test_up_use_kill_start_down_and_up_again(cluster):
     first = cluster("up", "--account", ACCOUNT, "--access-key-id", ACCESS_KEY_ID, CONCLAVE_SECRET_ACCESS_KEY=SECRET)

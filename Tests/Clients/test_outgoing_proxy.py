@@ -31,7 +31,7 @@ from support.seals import operator, said
 from support.vault import Import, serving
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("kernel")
+pytestmark = [pytest.mark.about("kernel"), LONG]
 
 OUTSIDE, INSIDE, LOCAL = "service.outside.test", "secrets.corp.test", "local.corp.test"
 PASSWORD = "pr0xyPassw0rd"
@@ -109,7 +109,6 @@ def works(done: subprocess.CompletedProcess) -> bool:
     return True
 
 
-@LONG
 def test_no_proxy_chooses_the_way(company: Company, cluster: Cluster) -> None:
     def is_proxied(host: str, **variables: str) -> bool:
         before = len(company.proxy.asked)
@@ -164,7 +163,6 @@ def test_a_proxy_with_tls(company: Company, cluster: Cluster) -> None:
     assert works(cluster.ask(OUTSIDE, HTTPS_PROXY=url, SSL_CERT_FILE=str(company.root)))
 
 
-@LONG
 def test_a_cluster_that_the_proxy_does_not_reach_is_dialled_directly(company: Company, cluster: Cluster) -> None:
     strict = company.start_proxy("ConnectPort 443")
     inspected = company.listen(lambda connection: inspect(connection, company))

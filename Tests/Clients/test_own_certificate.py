@@ -8,6 +8,7 @@ import ssl
 import pytest
 
 from support.certificates import Authority, openssl
+from support.marks import LONG, long_cases
 from support.node import Node
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -53,7 +54,7 @@ def start(node: Node, certificate, key) -> Node:
     return node
 
 
-@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["TLS 1.2", "TLS 1.3"])
+@pytest.mark.parametrize("version", [*long_cases(ssl.TLSVersion.TLSv1_2), ssl.TLSVersion.TLSv1_3], ids=["TLS 1.2", "TLS 1.3"])
 @pytest.mark.parametrize(
     "key",
     [
@@ -99,6 +100,7 @@ def as_saved_by(encoding: str, mark: bytes):
     return change
 
 
+@LONG
 @pytest.mark.parametrize(
     "change", [as_saved_by("utf-8-sig", b""), as_saved_by("utf-16", b""), as_saved_by("latin-1", b"M\xfcller\r\n")],
     ids=["byte order mark", "UTF-16", "a name in Latin-1"],

@@ -8,21 +8,23 @@ from typing import Any
 
 import pytest
 
+from harness.program import read_status
 from support import findings
 from support.audit import AUDITED, awaited, metrics, receiving, records
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.costs import signer
 from support.keys import Somebody, make_key, outcome, user
+from support.marks import LONG
 from support.node import MARKER, START_SECONDS, Node, executable, new_name
 from support.operator import conclave
 from support.parameters import User, arn, described, every, get, history, new_path, parameter_policy, put, statement, tag_list, tags
-from support.release import LEVEL, previous, status
+from support.release import LEVEL, previous
 from support.waiting import wait_for
 from test_explain import explain
 from test_watch_call import Watcher
 
-pytestmark = [pytest.mark.about("parameterstore"), pytest.mark.xdist_group("parameter operations")]
+pytestmark = pytest.mark.about("parameterstore")
 
 
 @pytest.fixture(scope="module")
@@ -208,9 +210,10 @@ def test_one_cursor_tells_of_secrets_and_of_the_parameters_that_the_caller_may_r
         assert root.ask(**members).code == "InvalidParameterException"
 
 
+@LONG
 @pytest.mark.timeout(300)
 def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path):
-    last = previous("--last") or pytest.skip("the last release is not built")
+    last = previous("--last")
     cluster, new, name = Cluster(tmp_path, binary=last), executable(), new_path()
 
     def upgrade(node: Node) -> Any:
@@ -228,7 +231,7 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
         assert outcome(ssm.get_parameter, Name=name) == "ParameterNotFound" and every(ssm, "describe_parameters") == []
         assert get(ssm, "/aws/reference/secretsmanager/kept")["Value"] == "value"
         other = upgrade(second)
-        wait_for(lambda: all(status(new, node)["level"] == LEVEL for node in cluster.nodes), START_SECONDS, "the upgrade to end", every=0.2)
+        wait_for(lambda: all(read_status(node.data)["level"] == LEVEL for node in cluster.nodes), START_SECONDS, "the upgrade to end", every=0.2)
         for writer, reader in ((ssm, other), (other, ssm)):
             assert put(writer, name, Type="SecureString") == get(reader, name)["Value"]
     finally:

@@ -10,6 +10,7 @@ import pytest
 import test_secret_watch
 from support.launched import IDLE, launched
 from support.manual import Terminal, blocks
+from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.parameters import ByHand, User, arn, new_level, new_path, put, statement
@@ -154,6 +155,7 @@ def test_commands_that_cannot_take_a_parameter_say_so(node):
     assert "only a whole parameter can be watched" in typed(node, "secret", "watch", "ssm:/a:1").stderr
 
 
+@LONG
 def test_the_commands_of_the_page(node, tmp_path):
     [block] = blocks("docs/use/parameters.md", "Parameters")
     variables = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}

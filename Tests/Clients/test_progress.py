@@ -13,7 +13,7 @@ import pytest
 from support.node import Node, executable
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("backups", "import", "audit", "kernel"), pytest.mark.xdist_group("progress")]
+pytestmark = pytest.mark.about("backups", "import", "audit", "kernel")
 
 ERASE = "\r\x1b[K"
 

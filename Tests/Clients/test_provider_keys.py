@@ -19,12 +19,13 @@ from harness.network import free_ports
 from support.audit import awaited, metrics
 from support.cluster import Cluster
 from support.findings import WATCHED, shown, wait_for_finding, wait_for_no_finding
+from support.marks import LONG
 from support.node import Node, new_name
 from support.operator import conclave, refusal
 from support.sign_in_providers import Provider, Reply, SigningKey, json_reply
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("providers", "iam"), pytest.mark.xdist_group("provider-keys")]
+pytestmark = pytest.mark.about("providers", "iam")
 
 DISCOVERY, KEYS = "/.well-known/openid-configuration", "/keys"
 AUDIENCE, SUBJECT = "conclave", "system:serviceaccount:default:app"
@@ -156,6 +157,7 @@ def test_only_an_allowed_issuer_is_called(platform):
     assert issuer.calls == {DISCOVERY: 1, KEYS: 1} and issuer.authorizations == {None}
 
 
+@LONG
 def test_no_call_of_a_running_job_fails_when_the_provider_changes_its_keys(platform):
     issuer, done, results = platform.issuer, threading.Event(), []
     platform.allow()
@@ -324,6 +326,7 @@ def test_stored_keys_outlast_a_restart_during_an_outage(platform):
     assert platform.everywhere(issuer.token()) == {ACCEPTED}
 
 
+@LONG
 def test_a_pod_joins_by_a_key_that_the_members_fetch_with_a_token(make_node, tmp_path, request):
     """The pod is called localhost, since a pod's name is the first label of its address."""
     first_port, pod_port = free_ports(2)

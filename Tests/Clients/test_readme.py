@@ -15,8 +15,7 @@ from support.manual import Terminal, blocks
 from support.node import REPOSITORY, executable
 from support.waiting import wait_for
 
-# In one process with test_dev.py: two clusters that are made at once may choose the same ports.
-pytestmark = [pytest.mark.about("dev", "kernel"), pytest.mark.xdist_group("ports of ./Cluster/up")]
+pytestmark = pytest.mark.about("dev", "kernel")
 
 SECONDS = 90
 
@@ -54,7 +53,10 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
 
     up, tests = start.splitlines()
     assert tests.startswith("./Tests/run ")
-    checkout.run(up, seconds=170)
+    next_steps = checkout.run(up, seconds=170).partition("\nNext, ")[2].partition("\n")[2]
+    assert next_steps.endswith("conclave status\n")
+    # In a subshell, since the README must set the variables itself.
+    assert re.search("Hello from Conclave.*something to hide", checkout.run(f"({next_steps})"), flags=re.S)
     assert checkout.run(first_use).endswith("\ns3crets3cret\n")
     read = checkout.run(aws_clients)
     assert r'\"password\":\"s3cret\"' in read and '"password":"s3cret"' in read

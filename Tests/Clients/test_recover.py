@@ -45,6 +45,7 @@ def test_a_majority_that_answers_is_not_overruled(cluster):
     cluster.wait_until_healthy()
 
 
+@LONG
 def test_a_survivor_goes_on_and_new_nodes_join(cluster, tmp_path):
     values = {f"s{number}": new_value() for number in range(20)}
     client = cluster.nodes[0].client()

@@ -11,6 +11,7 @@ import pytest
 from support.findings import follow, wait_for_finding, wait_for_no_finding
 from support.functions import policy
 from support.keys import NOT_ALLOWED, let, make_key, neighbour, user
+from support.marks import LONG
 from support.node import ACCOUNT, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
@@ -20,7 +21,7 @@ from support.waiting import wait_for
 from test_import import take
 from test_status import on_a_terminal
 
-pytestmark = [pytest.mark.about("replicas"), pytest.mark.xdist_group("regions")]
+pytestmark = pytest.mark.about("replicas")
 
 READ_ONLY = "Operation not permitted on a replica secret. Call must be made in primary secret's region."
 
@@ -118,6 +119,7 @@ def test_a_replica_is_read_only(regions, away, name, value):
     assert value_of(away, name) == value
 
 
+@LONG
 def test_a_cut_link_is_told_with_a_reason_and_nothing_is_lost(regions, home, away, name, value):
     regions.replicated(name, value)
     others = [new_name() for _ in range(5)]
@@ -168,6 +170,7 @@ def test_a_name_that_is_taken_there(regions, home, away, name, value):
     assert value_of(away, name) == value
 
 
+@LONG
 def test_a_key_that_the_region_does_not_have(regions, home, away, name, value):
     home.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": "alias/own"}])
     row = regions.wait_for_status(name, "Failed")
@@ -263,6 +266,7 @@ def test_a_promoted_replica_goes_its_own_way(regions, home, away, name, value):
     assert value_of(home, name) == "home"
 
 
+@LONG
 def test_a_region_that_was_lost_is_read_only_until_it_follows(regions, home, away, name, value):
     key = make_key(regions.home)
     kept = regions.replicated(new_name(), value, KmsKeyId=key)["Name"]
@@ -352,7 +356,7 @@ def test_a_region_that_is_restored_catches_up_and_deletes_nothing(regions, home,
 
 
 def test_a_region_of_the_last_release_is_understood(tmp_path, value):
-    regions = Regions(tmp_path, away_binary=previous("--last") or pytest.skip("no executable of the last release: see ./Cluster/previous"))
+    regions = Regions(tmp_path, away_binary=previous("--last"))
     try:
         new, old = regions.home.client(), regions.away.client()
         kms, key = new_key(regions.home)

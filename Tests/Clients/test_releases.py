@@ -8,21 +8,29 @@ from typing import Any
 import pytest
 
 from harness.network import free_ports
+from harness.program import read_status
 from support import identities
 from support.contents import everything, plain
-from support.node import START_SECONDS, Node, executable
+from support.marks import LONG, long_cases
+from support.node import START_SECONDS, Node
 from support.operator import conclave
-from support.release import ENTRIES, LEFT, LEVEL, previous, status, unpack
+from support.release import ENTRIES, LEFT, LEVEL, all_parameters, previous, status, unpack
 from support.waiting import wait_for
 
+pytestmark = pytest.mark.about("kernel")
 
-@pytest.fixture(params=sorted(LEFT.glob("*.tar.xz")), ids=lambda file: file.name)
+# These versions were never released.
+UNRELEASED = [LEFT / f"0.{minor}.0.tar.xz" for minor in range(2, 8)]
+
+
+@pytest.fixture(params=[*sorted({*LEFT.glob("*.tar.xz")} - {*UNRELEASED}), *long_cases(*UNRELEASED)], ids=lambda file: file.name)
 def left(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
     """A node that has not run since its release, and what it told then."""
     told = unpack(request.param, tmp_path)
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
-    yield node, told
+    # Release 0.1.0 has level 0.
+    yield node, told | {"level": int(request.param.name.split(".")[1]) - 1}
     node.end()
 
 
@@ -41,7 +49,7 @@ def check_identities(node: Node, told: dict) -> None:
 
 
 def is_moved(node: Node) -> bool:
-    seen = status(node.binary, node)
+    seen = read_status(node.data)
     return seen["level"] == LEVEL and not seen["migrating"]
 
 
@@ -51,6 +59,7 @@ def test_a_data_directory_opens_whole(left: Any) -> None:
     contents = lasting(everything(client))
     assert contents and contents == lasting(told["contents"])
     check_identities(node, told)
+    assert "parameters" not in told or all_parameters(node) == told["parameters"]
     # Then every secret comes to the newest layout.
     wait_for(lambda: is_moved(node), START_SECONDS, "the secrets to be moved")
     assert lasting(everything(client)) == contents
@@ -68,12 +77,14 @@ def test_a_snapshot_is_restored_whole(left: Any) -> None:
     client = node.start(options=["--seal-key-file", str(node.directory / "seal.key")]).client()
     assert lasting(everything(client)) == lasting(told["contents"])
     check_identities(node, told)
-    assert status(node.binary, node)["level"] < LEVEL
+    assert "parameters" not in told or all_parameters(node) == told["parameters"]
+    assert status(node.binary, node)["level"] == told["level"]
     assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
     assert status(node.binary, node)["level"] == LEVEL
     assert lasting(everything(client)) == lasting(told["contents"])
 
 
+@LONG
 @pytest.mark.parametrize("left", [LEFT / "0.4.0.tar.xz"], indirect=True)
 def test_an_upgrade_says_which_node_it_waits_for(left: Any) -> None:
     node, _ = left
@@ -84,7 +95,7 @@ def test_an_upgrade_says_which_node_it_waits_for(left: Any) -> None:
     second.secret_access_key = node.secret_access_key
     try:
         second.start(options=["--join", node.peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})
-        wait_for(lambda: [row["voter"] for row in status(executable(), node)["nodes"]] == [True, True], START_SECONDS, "node 2 to vote", every=0.2)
+        wait_for(lambda: [row["voter"] for row in read_status(node.data)["nodes"]] == [True, True], START_SECONDS, "node 2 to vote", every=0.2)
         assert second.stop() == 0
         done = conclave("cluster", "upgrade", "--activate", "--data-dir", node.data)
         assert done.returncode == 1 and "Node 2 does not answer" in done.stdout, done
@@ -105,19 +116,18 @@ def test_the_log_leads_to_the_same_state(left: Any) -> None:
     node.start()
 
     def hashed() -> dict | None:
-        row: dict = status(node.binary, node)["nodes"][0]
+        row: dict = read_status(node.data)["nodes"][0]
         return row if row.get("state_hash_index") == ENTRIES else None
 
     assert wait_for(hashed, START_SECONDS, "the log to be applied")["state_hash"] == told["state_hash"]
 
 
 # The data of the release that ./Cluster/previous names.
+@LONG
 @pytest.mark.parametrize("left", [LEFT / "0.1.0.tar.xz"], indirect=True)
 def test_one_node_alone_goes_on_by_itself_and_can_not_go_back(left: Any) -> None:
     """Unless the upgrade is held."""
     old = previous()
-    if not old:
-        pytest.skip("no executable of the release before this one: ./Cluster/previous --build")
     node, _ = left
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     for binary in (node.binary, old, node.binary):

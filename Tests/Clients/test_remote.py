@@ -13,12 +13,13 @@ from support.audit import awaited, records
 from support.cluster import Cluster
 from support.identities import as_somebody, document
 from support.keys import Somebody, let, neighbour, user
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value, with_options
 from support.operator import conclave, refusal
 from support.release import previous
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("audit"), pytest.mark.xdist_group("remote")]
+pytestmark = pytest.mark.about("audit")
 
 AUDITOR = "arn:aws:iam::aws:policy/ConclaveAuditor"
 READS = ("--action", "GetSecretValue")
@@ -158,6 +159,7 @@ def test_a_command_needs_its_right_and_gives_the_same_over_both_ways(world, comm
     wait_for(lambda: lasting(remote(node, entitled, *arguments)) == lasting(local(node, *arguments)), 20, "the same over both ways")
 
 
+@LONG
 def test_searches_as_people_type_them(world):
     def found(*options: str) -> list[str]:
         return [record["requestParameters"]["secretId"] for record in records(world.node, *READS, "--outcome", "ok", *options)]
@@ -357,8 +359,9 @@ def test_commands_that_stay_on_the_node_refuse_an_endpoint(world, command):
         assert done.returncode != 0 and "does not work over the API" in done.stderr, done.stderr
 
 
+@LONG
 def test_a_node_of_the_last_release_answers_patterns(make_node):
-    node = make_node(binary=previous("--last") or pytest.skip("no executable of the last release: see ./Cluster/previous"))
+    node = make_node(binary=previous("--last"))
     node.start(options=["--audit", "true"])
     for name in ("prod/a", "dev/a"):
         node.client().create_secret(Name=name, SecretString=new_value())
@@ -367,6 +370,7 @@ def test_a_node_of_the_last_release_answers_patterns(make_node):
     assert "upgrade its node" in refusal(conclave("audit", "search", **node.client_environment()))
 
 
+@LONG
 def test_the_status_needs_no_majority(world):
     """The last test of the file: it leaves the cluster without one."""
     node, *others = world.cluster.nodes

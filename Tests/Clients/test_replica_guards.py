@@ -13,13 +13,14 @@ from support import audit
 from support.functions import policy
 from support.identities import as_somebody
 from support.keys import Somebody, let, make_key, outcome, user
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.release import previous
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas"), pytest.mark.xdist_group("replica-guards")]
+pytestmark = pytest.mark.about("replicas")
 
 EVERYTHING = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}
 ONLY_AT_HOME = {**EVERYTHING, "Resource": f"arn:aws:secretsmanager:{HOME}:{ACCOUNT}:secret:*"}
@@ -61,7 +62,7 @@ def apart(tmp_path: Path) -> Iterator[Regions]:
 @pytest.fixture
 def mixed(tmp_path: Path) -> Iterator[Regions]:
     """The second runs the last release."""
-    last = previous("--last") or pytest.skip("no executable of the last release: see ./Cluster/previous")
+    last = previous("--last")
     with paired(tmp_path, away_binary=last) as made:
         yield made
 
@@ -153,6 +154,7 @@ def test_a_forced_replica_that_waits_ends_with_its_callers_key(regions, name):
     assert read(regions.away, name) == "theirs"
 
 
+@LONG
 def test_an_overwritten_secret_can_be_restored_after_the_replica_is_gone_and_the_keys_are_rotated(apart, name):
     away, caller = apart.away.client(), allowed(apart.home, EVERYTHING)
     first = away.create_secret(Name=name, SecretString="0", Description="theirs", Tags=[{"Key": "a", "Value": "b"}])
@@ -182,6 +184,7 @@ def test_an_overwritten_secret_can_be_restored_after_the_replica_is_gone_and_the
     assert "no replaced secret has that ARN" in refusal(conclave(*restore))
 
 
+@LONG
 def test_in_a_region_of_the_last_release_only_the_root_overwrites(mixed, name):
     mixed.away.client().create_secret(Name=name, SecretString="theirs")
     allowed(mixed.home, EVERYTHING).sm.create_secret(Name=name, SecretString="mine", **FORCED)
@@ -190,6 +193,7 @@ def test_in_a_region_of_the_last_release_only_the_root_overwrites(mixed, name):
     assert (settled(mixed.home, name)["Status"], read(mixed.away, name)) == ("InSync", "mine")
 
 
+@LONG
 def test_a_region_of_the_last_release_overwrites_no_secret_with_a_deny(mixed):
     new, old = mixed.home.client(), mixed.away.client()
     statements = {"open": let(ACCOUNT, "secretsmanager:GetSecretValue"), "guarded": deny("secretsmanager:DeleteSecret", Principal="*")}
@@ -202,6 +206,7 @@ def test_a_region_of_the_last_release_overwrites_no_secret_with_a_deny(mixed):
     assert len(mixed.ask(mixed.home, "replaced", "list")["secrets"]) == 1
 
 
+@LONG
 def test_while_an_upgrade_is_held_the_callers_own_policies_decide(mixed):
     held = mixed.away
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", held.data).returncode == 0
@@ -218,6 +223,7 @@ def test_while_an_upgrade_is_held_the_callers_own_policies_decide(mixed):
     assert not mixed.ask(held, "rejoin", HOME)["keeps_history"]
 
 
+@LONG
 @pytest.mark.parametrize("size", [10, 60_000], ids=["one batch", "several batches"])
 @pytest.mark.parametrize("side", ["home", "away"])
 def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side, size):
@@ -249,6 +255,7 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
     assert read(regions.away, name, VersionStage="L4") == "4" * size
 
 
+@LONG
 def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
     with paired(tmp_path) as regions:
         home = regions.home
@@ -295,6 +302,7 @@ def take_over(regions: Regions) -> None:
     regions.wait_until_delivered(regions.away)
 
 
+@LONG
 def test_a_former_primary_keeps_its_history_when_it_rejoins(apart, name):
     values = with_history(apart, name)
     take_over(apart)

@@ -16,13 +16,14 @@ from pathlib import Path
 import pytest
 from harness.network import free_ports
 
+from support.marks import IS_LONG, LONG
 from support.node import Node, new_token, new_value, plain_environment
 from support.waiting import wait_for
 from support.wire import Closed
 
 pytestmark = pytest.mark.about("kernel")
 
-KILLS = 24
+KILLS = 24 if IS_LONG else 10
 WRITERS = 6
 # Below the limit of about 100 versions per secret.
 VERSIONS_PER_SECRET = 40
@@ -290,6 +291,7 @@ def test_idle_connections_do_not_hold_a_stop_up(own_node):
     assert all(connection.is_closed_within(5) for connection in idle)
 
 
+@LONG
 def test_a_client_that_never_finishes_does_not_hold_a_stop_up_for_ever(own_node):
     data = own_node.sign("CreateSecret", {"Name": "never", "SecretString": new_value(), "ClientRequestToken": new_token()}).render()
     with own_node.connect() as stuck:
@@ -358,6 +360,7 @@ def test_a_state_that_is_gone_is_made_from_the_log(own_node):
     assert own_node.client().get_secret_value(SecretId="s")["SecretString"] == value
 
 
+@LONG
 @pytest.mark.parametrize("left", [b"", bytes(10)], ids=["nothing", "zeros"])
 @pytest.mark.parametrize("name", ["region", "tls/names"])
 def test_a_file_that_a_power_cut_emptied_is_named_with_the_remedy(make_node, name, left):

@@ -127,6 +127,7 @@ def test_what_the_first_release_left_gets_new_keys_after_its_upgrade(tmp_path):
         node.end()
 
 
+@LONG
 def test_the_leader_is_killed_in_the_middle_of_the_rewrap_and_nodes_join(cluster, tmp_path):
     leader, (watcher, _) = cluster.leader_and_others()
     with leader.connect(timeout=60) as connection:
@@ -193,6 +194,7 @@ def test_a_lost_node_holds_the_rotation_up_and_a_survivor_finishes_it(cluster, t
     assert read(cluster.join().client(), "kept") == value
 
 
+@LONG
 def test_paired_regions_go_on(tmp_path):
     regions = Regions(tmp_path)
     try:
@@ -233,7 +235,6 @@ def under_own_key(node: Node, name: str) -> tuple[str, str, dict]:
     return key, f"kms/{node.account}/{key}/1", secret
 
 
-@LONG
 def test_no_remaining_key_opens_a_secret_whose_key_was_deleted(make_node):
     node = make_node(options=["--short-schedules", "true"]).start()
     key, deleted, secret = under_own_key(node, "lost")
@@ -251,6 +252,7 @@ def test_no_remaining_key_opens_a_secret_whose_key_was_deleted(make_node):
     assert old.dig_up(deleted) and old.open_data_key(deleted, secret), "the search finds the remnants: without the rotation they would open"
 
 
+@LONG
 def test_keys_are_in_no_file_and_no_core_dump_and_old_ones_leave_memory(cluster, tmp_path):
     first = cluster.nodes[0]
     _, material, _ = under_own_key(first, "own")

@@ -11,6 +11,7 @@ import pytest
 
 from support.databases import Login, PostgreSQL, serving
 from support.functions import STEPS, Turn, ask, call, command, make_role, receive, register, rotation, wait_for_event, zipped
+from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.refusals import refusal
 from support.runner import running
@@ -123,6 +124,7 @@ def test_a_caller_that_cannot_wait_for_a_check_is_refused_as_before(node: Any) -
     assert "A previous rotation isn't complete" in ask(node, "TestRotation", SecretId=Stalled(node, register(node), "setSecret").name).message
 
 
+@LONG
 def test_a_single_user_is_checked_with_the_password_that_the_database_has(own_node: Node, tmp_path: Path) -> None:
     with serving(PostgreSQL) as database:
         login = database.new_user()

@@ -1,7 +1,6 @@
 """Rotations while the leader is killed."""
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -10,13 +9,13 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import STEPS, Turn, call, receive, register, rotation
-from support.marks import LONG
+from support.marks import IS_LONG, LONG, sample
 from support.node import new_token
 from support.runner import running
 from support.stages import labels
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("rotation"), pytest.mark.xdist_group("rotation-crashes")]
+pytestmark = pytest.mark.about("rotation")
 
 
 @pytest.fixture(scope="module")
@@ -37,8 +36,8 @@ def kill_leader(cluster: Cluster) -> None:
     cluster.wait_until_healthy()
 
 
-@pytest.mark.parametrize("when", ["before", "after"])
-@pytest.mark.parametrize("fatal", STEPS)
+@pytest.mark.parametrize(
+    ("fatal", "when"), sample([pytest.param(step, when) for step in STEPS for when in ("before", "after")], lambda _, when: {when}))
 def test_each_step_is_done_once_when_the_leader_is_killed(cluster: Cluster, name: str, value: str, fatal: str, when: str) -> None:
     """Before: the step waits for a runner. After: its work is done, and the cluster has not heard of that."""
     sm, function = cluster.client(), register(cluster.leader(), Timeout=120)
@@ -62,7 +61,7 @@ def test_each_step_is_done_once_when_the_leader_is_killed(cluster: Cluster, name
 @LONG
 def test_each_secret_is_rotated_once_a_period_across_three_leaders(cluster: Cluster, tmp_path) -> None:
     """With 1,000 secrets under `./Tests/run --long`."""
-    count, period = (1_000, 60) if os.environ.get("CONCLAVE_LONG") else (30, 10)
+    count, period = (1_000, 60) if IS_LONG else (30, 10)
     function, names = register(cluster.leader()), [f"periodic/{number}" for number in range(count)]
 
     def prepare(name: str) -> None:

@@ -25,7 +25,7 @@ from support.operator import conclave, refusal
 from support.runner import Account, running, served
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("runner"), pytest.mark.xdist_group("a runner")]
+pytestmark = pytest.mark.about("runner")
 
 KEY = os.urandom(32)
 

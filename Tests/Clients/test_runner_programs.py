@@ -20,11 +20,12 @@ import pytest
 
 from support.functions import rotation, wait_for_event
 from support.hosts import can_change_hosts
+from support.marks import LONG
 from support.node import Node, executable, new_name
 from support.runner import Account, Outcome, running, served
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("runner"), pytest.mark.xdist_group("programs of a runner")]
+pytestmark = pytest.mark.about("runner")
 
 # A runtime that has taken its event.
 BOOTSTRAP = r"""#!/bin/sh
@@ -271,6 +272,7 @@ def test_a_runner_that_is_killed_leaves_no_program(own_node: Node, tmp_path: Pat
         wait_for(lambda: not runs(sleep), 20, "the function to end")
 
 
+@LONG
 @pytest.mark.skipif(not can_change_hosts(), reason="needs a mount namespace")
 @pytest.mark.parametrize("setting", [0, 1])
 def test_ubuntus_rule_for_namespaces_is_named_where_it_holds(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setting: int) -> None:
@@ -279,7 +281,7 @@ def test_ubuntus_rule_for_namespaces_is_named_where_it_holds(own_node: Node, tmp
     (tmp_path / "kernel" / "apparmor_restrict_unprivileged_userns").write_text(f"{setting}\n")
     scripts = {
         "bwrap": "echo 'bwrap: setting up uid map: Permission denied'; exit 1",
-        "conclave": f"""exec unshare --mount sh -c 'mount --bind {tmp_path}/kernel /proc/sys/kernel && exec "$0" "$@"' {executable()} "$@\""""}
+        "conclave": f"""exec unshare --mount sh -c 'mount --bind {tmp_path}/kernel /proc/sys/kernel && exec "$0" "$@"' '{executable()}' "$@\""""}
     for name, script in scripts.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)

@@ -18,7 +18,7 @@ from s3_saver import KEPT, PREFIX, Saver, snapshot
 from support.audit import records
 from support.cluster import Cluster
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import MARKER, Node, new_token, new_value
 from support.operator import conclave, refusal
 from support.s3 import KEY_ID, ROLE, STORES, Gate, Reply, Request, SeaweedFS, Store, Weather, error
@@ -36,13 +36,6 @@ def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
     yield made
     made.end()
     shutil.rmtree(made.folder / "data", ignore_errors=True)
-
-
-@pytest.fixture
-def at_leisure(store: Store) -> None:
-    """For the rarer cases."""
-    if not isinstance(store, SeaweedFS) and not os.environ.get("CONCLAVE_LONG"):
-        pytest.skip("./Tests/run --long has it, and so has --real")
 
 
 @pytest.fixture
@@ -95,6 +88,7 @@ def saver(shared_saver: Saver) -> Iterator[Saver]:
 # ---------------------------------------------------------------- the usual case
 
 
+@LONG
 def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Saver) -> None:
     store, first = saver.store, saver.names()[0]
     foreign = [f"{PREFIX}/notes.txt", f"{PREFIX}/{first}.bak", f"{PREFIX}/below/{first}", f"{PREFIX}-other/{first}"]
@@ -135,6 +129,7 @@ def test_a_new_cluster_needs_only_the_store_and_the_seal_key(saver: Saver, tmp_p
         restored.end()
 
 
+@LONG
 def test_one_secret_comes_back(saver: Saver) -> None:
     client = saver.node.client()
     for address in (f"{saver.url}/{saver.names()[0]}", f"{saver.url}/"):
@@ -174,6 +169,7 @@ def alter_downloads(request: Request) -> Reply:
     return reply
 
 
+@LONG
 @pytest.mark.parametrize("weather, reason", [
     pytest.param(lambda _: None, "no answer from https://", id="away"),
     pytest.param(cut_second_part, "cannot upload 's3://", id="cut"),
@@ -187,7 +183,7 @@ def test_a_failed_save_costs_no_snapshot_and_leaves_nothing(saver: Saver, weathe
     assert saver.names() == saver.listed() == before and not saver.store.uploads(saver.bucket)
 
 
-@pytest.mark.usefixtures("at_leisure")
+@LONG
 def test_an_altered_object_that_the_store_keeps_is_deleted_later(saver: Saver) -> None:
     before = saver.names()
     reason = saver.fail(lambda request: error(403, "AccessDenied") if request.operation == "DeleteObject" else alter_downloads(request))
@@ -198,6 +194,7 @@ def test_an_altered_object_that_the_store_keeps_is_deleted_later(saver: Saver) -
     assert saver.names() == [before[-1], new]
 
 
+@LONG
 def test_a_refused_key_is_a_finding_until_the_file_is_right(saver: Saver) -> None:
     saver.store.write_credentials("wrong")
     saver.fail(Request.forward)
@@ -208,7 +205,7 @@ def test_a_refused_key_is_a_finding_until_the_file_is_right(saver: Saver) -> Non
     wait_for_no_finding(saver.node, "backup-failing")
 
 
-@pytest.mark.usefixtures("at_leisure")
+@LONG
 def test_hiccups_are_retried(saver: Saver) -> None:
     met = set()
 
@@ -225,6 +222,7 @@ def test_hiccups_are_retried(saver: Saver) -> None:
     assert saver.save(hiccup) == saver.listed()[-1] and len(met) == 2
 
 
+@LONG
 def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -> None:
     before, is_killed, foreign = saver.names(), threading.Event(), f"{PREFIX}/conclave-ffffffff-1-20200101T000000Z.snapshot"
     upload = saver.store.client.create_multipart_upload(Bucket=saver.bucket, Key=foreign)
@@ -250,7 +248,7 @@ def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -
     saver.store.client.abort_multipart_upload(Bucket=saver.bucket, Key=foreign, UploadId=upload["UploadId"])
 
 
-@pytest.mark.usefixtures("at_leisure")
+@LONG
 def test_a_store_that_deletes_nothing_is_a_finding(saver: Saver) -> None:
     while len(saver.names()) <= KEPT:
         saver.save(on("DeleteObject", lambda _: error(403, "AccessDenied")))
@@ -260,7 +258,7 @@ def test_a_store_that_deletes_nothing_is_a_finding(saver: Saver) -> None:
     assert len(saver.names()) == KEPT
 
 
-@pytest.mark.usefixtures("at_leisure")
+@LONG
 def test_a_download_that_fails_leaves_nothing(saver: Saver, tmp_path: Path) -> None:
     def cut(request: Request) -> Reply | None:
         return None if request.headers.get("range", "").startswith(f"bytes={PART_BYTES}-") else request.forward()
@@ -273,7 +271,7 @@ def test_a_download_that_fails_leaves_nothing(saver: Saver, tmp_path: Path) -> N
     assert f"'{saver.url}/{saver.names()[-1]}' cannot be restored" in refusal(drill(saver.node))
 
 
-@pytest.mark.usefixtures("at_leisure")
+@LONG
 def test_a_store_that_hangs_holds_up_neither_clients_nor_a_stop(saver: Saver) -> None:
     before, is_asked, is_over = saver.names(), threading.Event(), threading.Event()
 
@@ -377,7 +375,7 @@ def test_the_archive_gets_every_record_also_those_of_an_outage_and_of_the_last_m
     assert MARKER not in json.dumps(events)
 
 
-@pytest.mark.usefixtures("at_leisure")
+@LONG
 def test_an_archive_that_takes_nothing_is_a_finding_and_a_backlog_goes_in_batches(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
     node, bucket = make_node(options=WATCHED).start(), "created-later"
     call_many(node, "GetRandomPassword", 12_000, lambda _: {})
@@ -446,7 +444,7 @@ def test_the_next_leader_goes_on_and_a_store_that_ends_is_a_finding(seaweed: Sea
         cluster.end()
 
 
-@LONG
+@pytest.mark.skipif(not IS_LONG, reason="./Tests/run --real --long has it")
 @pytest.mark.real
 @pytest.mark.timeout(7_200)
 def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Node], seaweed: SeaweedFS) -> None:

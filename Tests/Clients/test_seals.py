@@ -142,7 +142,7 @@ def test_files_and_credentials_stand_in_for_each_other(make_node, tmp_path):
     assert node.start(wait=False, environment=environment).process.wait(30) == 1 and "seal 'spare'" in node.log_tail()
 
 
-@pytest.mark.skipif(not shutil.which("swtpm"), reason="needs swtpm and tpm2-openssl")
+@pytest.mark.skipif(not shutil.which("swtpm"), reason="swtpm is missing: apt-get install swtpm tpm2-openssl libtss2-tcti-swtpm0")
 def test_a_tpm_opens_its_node_and_no_other_tpm_does(make_node, tmp_path):
     tpm = TPM()
     node = store(make_node(options=WATCHED).start(environment=tpm.environment))
@@ -196,6 +196,7 @@ def test_a_node_waits_for_its_kms(one, kms, tmp_path):
     said(run("operator", "snapshot", "inspect", tmp_path / "snapshot", "--seal", "kms"))
 
 
+@LONG
 def test_keys_are_rotated_with_no_seal_at_hand(one, kms, tmp_path):
     old, shares = add_shares(one, "old"), add_shares(one)
     said(add_kms(one, kms, make_key(kms)))
@@ -311,6 +312,7 @@ def test_a_closed_node_has_no_key_in_its_memory(one):
     assert keys.found_in(memory(one.pid)) == set()
 
 
+@LONG
 def test_closing_holds_through_restarts_and_finds_who_missed_it(three):
     leader, (second, third) = three.leader_and_others()
     assert said(operator(second, "close")).count("is closed") == 3
@@ -342,6 +344,7 @@ def test_closing_holds_through_restarts_and_finds_who_missed_it(three):
     assert serves(three.join()) and serves(away)
 
 
+@LONG
 def test_a_closing_goes_on_when_its_command_is_ended(three):
     leader, (second, hanging) = three.leader_and_others()
     hanging.process.send_signal(signal.SIGSTOP)

@@ -12,6 +12,7 @@ from support.denials import signed
 from support.functions import Turn, ask, call, policy, register
 from support.identities import as_somebody
 from support.keys import Somebody, neighbour, user
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_value
 from support.operator import conclave
 from support.regions import Regions
@@ -226,9 +227,10 @@ def test_a_replica_in_another_region_knows_the_authors(tmp_path: Any) -> None:
         regions.end()
 
 
+@LONG
 @pytest.mark.about("replicas")
 def test_a_region_of_the_last_release_gets_no_author_and_is_searched_with_list_secrets(tmp_path: Any) -> None:
-    regions = Regions(tmp_path, away_binary=previous("--last") or pytest.skip("the last release is not on this machine"))
+    regions = Regions(tmp_path, away_binary=previous("--last"))
     try:
         for name in "prod/Stripe", "prod/db", "dev/stripe":
             regions.home.client().create_secret(Name=name, SecretString=new_value(), AddReplicaRegions=[{"Region": regions.away.region}])

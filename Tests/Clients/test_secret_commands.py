@@ -251,7 +251,7 @@ def test_what_edit_does_not_store(cli, sm, name, value, tmp_path, script, reason
 
 
 def test_edit_keeps_a_change_made_meanwhile(cli, sm, secret, tmp_path):
-    script = f'printf theirs | {executable()} secret set {secret["Name"]} >/dev/null; echo mine > "$1"'
+    script = f'printf theirs | "{executable()}" secret set {secret["Name"]} >/dev/null; echo mine > "$1"'
     assert "changed while you edited" in editing(cli, tmp_path, script).refusal("edit", secret["Name"])
     assert current(sm, secret["Name"]) == "theirs" and len(labels(sm, secret["Name"])) == 2
 

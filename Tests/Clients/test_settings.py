@@ -15,6 +15,7 @@ import pytest
 
 from harness.network import free_ports
 from support.disk import small_file_system
+from support.marks import LONG
 from support.node import REPOSITORY, Node, executable, plain_environment
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -297,6 +298,7 @@ def test_an_init_without_room_leaves_no_trace(tmp_path):
 # ---------------------------------------------------------------- cluster status
 
 
+@LONG
 def test_the_status_of_a_node_that_is_down_or_hangs_has_a_number_of_its_own(own_node, tmp_path):
     """1 says that the cluster serves, with something amiss."""
     def code(data: Path) -> int:

@@ -33,7 +33,7 @@ from support.sign_in_flow import (  # noqa: F401
 from support.sign_in_providers import json_reply
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("signin"), pytest.mark.xdist_group("sign-in-browser")]
+pytestmark = pytest.mark.about("signin")
 
 NODE_COUNT = 1
 

@@ -40,7 +40,7 @@ from support.sign_in_flow import (  # noqa: F401
     scripted,
 )
 
-pytestmark = [pytest.mark.about("signin"), pytest.mark.xdist_group("sign-in-flow")]
+pytestmark = pytest.mark.about("signin")
 
 NODE_COUNT = 3
 
@@ -164,6 +164,7 @@ def test_without_sign_in(first: Node, provider: ScriptedProvider, browser: Brows
     session, url = sign_in(first, provider, "alice"), browser.callback_url(login.url(), "alice")
     enable(first, provider, "--client-id", "another")
     assert_refused(browser.request(url), 400, "did not begin here")
+    assert error_of(session.renew) == (401, "TOKEN_EXPIRED")
     audit.told(first, "sign-in", "disable")
     assert described() == {"enabled": False}
     assert_refused(browser.request(login.url()), 404, "conclave sign-in enable")

@@ -18,6 +18,7 @@ from support.functions import ask, call, policy
 from support.identities import as_somebody
 from support.keys import SHORT, make_key, neighbour, outcome
 from support.laptop import Laptop
+from support.marks import LONG
 from support.node import ACCOUNT, REPOSITORY, Node, executable, new_name
 from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
@@ -25,7 +26,7 @@ from support.release import previous
 from support.sign_in import Browser, Login, Refused, ScriptedProvider, enable, sign_in
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("signin"), pytest.mark.xdist_group("sign-in-sessions")]
+pytestmark = pytest.mark.about("signin")
 
 GONE = "UnrecognizedClientException"
 EVERYTHING = policy({"Effect": "Allow", "Action": "*", "Resource": "*"})
@@ -382,6 +383,7 @@ def test_bad_settings_are_refused_and_change_nothing(first, provider, flag, text
     assert call(first, "DescribeSignIn")["settings"]["client_id"] == provider.client_id
 
 
+@LONG
 def test_sessions_and_the_client_secret_outlast_new_keys_but_not_the_limit_or_disable(cluster, first, provider):
     login, email, role = member(first, provider)
     assert conclave("operator", "rotate-keys", "--data-dir", first.data).returncode == 0
@@ -404,6 +406,7 @@ def test_sessions_and_the_client_secret_outlast_new_keys_but_not_the_limit_or_di
     assert not [file for file in cluster.directory.rglob("*") if file.is_file() and secret in file.read_bytes()]
 
 
+@LONG
 def test_a_following_region_signs_people_in_without_its_home_and_a_restore_revives_nobody(tmp_path, provider):
     regions = Regions(tmp_path)
     try:
@@ -431,7 +434,7 @@ def test_a_following_region_signs_people_in_without_its_home_and_a_restore_reviv
 
 
 def test_enable_waits_for_the_upgrade(make_node, provider):
-    node = make_node(binary=previous("--last") or pytest.skip("no executable of that release: ./Tests/run --long builds it"))
+    node = make_node(binary=previous("--last"))
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.start().data).returncode == 0
     node.stop()
     node.binary = executable()

@@ -14,6 +14,7 @@ import pytest
 from harness.clock import LIBRARY, Clock
 from support import audit
 from support.cluster import Cluster
+from support.marks import LONG
 from support.node import Node, new_name
 from support.sign_in import (
     CONSOLE,
@@ -44,7 +45,7 @@ from support.sign_in_flow import (  # noqa: F401
 )
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("signin"), pytest.mark.xdist_group("sign-in-tokens")]
+pytestmark = pytest.mark.about("signin")
 
 NODE_COUNT = 3
 
@@ -108,7 +109,7 @@ def test_one_page_gives_one_role(browser: Browser, login: Login) -> None:
     assert_refused(browser.request(action, reports), 400, "used already")
 
 
-@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 def test_code_page_state_and_session_expire(make_node: Any, provider: ScriptedProvider) -> None:
     node = make_node()
     clock = Clock(node.directory / "clock")
@@ -137,6 +138,7 @@ def test_code_page_state_and_session_expire(make_node: Any, provider: ScriptedPr
 # -- Strangers, and the record
 
 
+@LONG
 def test_strangers_store_nothing_and_keep_nobody_out(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
     assert browser.role_page(Login(first).url(), "alice").roles
     stranger = Browser(first, provider, source=browser.source)

@@ -199,6 +199,7 @@ def assert_restores(content: bytes, said: bytes, node: Node, folder: Path) -> No
     assert restore(file, folder / "restored", node.data / "seal.key").returncode == 0
 
 
+@LONG
 @pytest.mark.parametrize("is_named", [False, True], ids=["-", "/dev/stdout"])
 def test_a_snapshot_is_sent_through_a_pipe(own_node, tmp_path, monkeypatch, stdout, is_named):
     monkeypatch.chdir(tmp_path)

@@ -21,8 +21,9 @@ from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
 from support.findings import WATCHED, follow, wait_for_finding, wait_for_no_finding
+from support.keys import SHORT
 from support.load import Load
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import REPOSITORY, Node, executable, plain_environment
 from support.operator import conclave
 from support.relay import relay
@@ -38,14 +39,15 @@ LOAD_SECONDS = 16
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    made = Cluster(tmp_path_factory.mktemp("cluster"), options=WATCHED)
+    """Only a long run waits for the real grace periods."""
+    made = Cluster(tmp_path_factory.mktemp("cluster"), options=WATCHED if IS_LONG else WATCHED + SHORT)
     try:
         yield made.start()
     finally:
         made.end()
 
 
-@pytest.fixture(scope="module", autouse=True)
+@pytest.fixture(scope="module", autouse=IS_LONG)
 def stranded(tmp_path_factory):
     """A node that has joined another cluster, whose leader cannot reach it; that cluster; a list that cuts the link while it is not empty.
     Its grace period passes during other tests."""
@@ -103,6 +105,7 @@ def test_no_answer_and_a_wrong_command_line_have_their_own_exit_statuses(tmp_pat
     assert (forgotten.returncode, forgotten.stdout) == (64, "") and "--data-dir" in forgotten.stderr
 
 
+@LONG
 def test_a_node_that_cannot_catch_up_is_not_called_well(stranded):
     node, _, cuts = stranded
     wait_for((node.data / "ops-address").exists, 30, "the node to have joined")
@@ -200,7 +203,7 @@ def test_a_node_that_is_down_holds_up_rotations_and_a_removal(cluster):
     wait_for_no_finding(leader, "no-spare-node")
 
 
-@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 @LONG
 def test_a_full_disk_keeps_a_node_from_renewing_its_certificate(tmp_path):
     with small_file_system(tmp_path / "disk", 400) as disk:

@@ -1,7 +1,7 @@
 """Terraform with AWS's own provider: a whole cycle of users, roles, policies and secrets.
 
 Terraform and the provider are those of conda-forge: CONCLAVE_TERRAFORM names the folder that they were installed in, else `terraform` is looked for
-on the PATH. No registry is asked.
+on the PATH, else they are fetched. No registry is asked.
 """
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from botocore.exceptions import ClientError
 from support.functions import zipped
 from support.marks import LONG
 from support.node import Node, new_value
+from support.programs import conda
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.waiting import wait_for
 
@@ -27,13 +28,13 @@ pytestmark = pytest.mark.about("iam", "secretsmanager")
 CONFIGURATIONS = Path(__file__).parent / "support" / "terraform"
 
 
-def installation() -> Path | None:
+def installation() -> Path:
     """The folder with `bin/terraform` and the provider in `plugins`."""
-    found = os.environ.get("CONCLAVE_TERRAFORM") or shutil.which("terraform")
-    if not found:
-        return None
-    folder = Path(found) if Path(found).is_dir() else Path(found).resolve().parents[1]
-    return folder if any(folder.glob("plugins/*/hashicorp/aws")) else None
+    if found := os.environ.get("CONCLAVE_TERRAFORM") or shutil.which("terraform"):
+        folder = Path(found) if Path(found).is_dir() else Path(found).resolve().parents[1]
+        if any(folder.glob("plugins/*/hashicorp/aws")):
+            return folder
+    return conda("terraform", "terraform-provider-aws", "go-sops")
 
 
 @pytest.fixture
@@ -44,8 +45,6 @@ def terraform(node: Node, tmp_path: Path) -> Callable[..., str]:
 def terraform_for(node: Node, configuration: str, tmp_path: Path, opentofu: Path | None = None) -> Callable[..., str]:
     """terraform("apply", ..., round=1): what it printed, which tells no secret value. `opentofu`: its folder, to run it in Terraform's place."""
     folder = opentofu or installation()
-    if not folder:
-        pytest.skip("no Terraform here: install conda-forge's terraform and terraform-provider-aws, and name their folder in CONCLAVE_TERRAFORM")
     settings = tmp_path / "terraformrc"
     settings.write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{folder}/plugins" }}\n}}\n')
     (tmp_path / "work").mkdir()
@@ -130,10 +129,9 @@ def test_a_function_and_its_rotation(node: Node, sm: Any, tmp_path: Path, name: 
         node.client(service="lambda").get_function(FunctionName=name)
 
 
+@LONG
 @pytest.mark.timeout(600)
 def test_replica_blocks(tmp_path: Path, name: str) -> None:
-    if not installation():
-        pytest.skip("no Terraform here")
     regions = Regions(tmp_path / "regions")
     try:
         terraform = terraform_for(regions.home, "replicas.tf", tmp_path)

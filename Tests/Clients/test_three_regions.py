@@ -14,12 +14,13 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.identities import as_somebody, document
+from support.marks import LONG
 from support.node import ACCOUNT, Node, executable, new_name, plain_environment
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, THIRD, Regions
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas"), pytest.mark.xdist_group("three-regions")]
+pytestmark = pytest.mark.about("replicas")
 
 EVERYWHERE = [{"Region": AWAY}, {"Region": THIRD}]
 
@@ -131,6 +132,7 @@ def test_there_is_one_home(regions):
     assert "no region 'nowhere' is paired" in refusal(conclave("region", "promote", "--from", "nowhere", "--data-dir", regions.away.data))
 
 
+@LONG
 def test_the_life_of_replicas_with_the_aws_cli(regions, name, value, tmp_path):
     home, away, third = regions.nodes
 

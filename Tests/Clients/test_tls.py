@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+from support.marks import LONG
 from support.node import new_value
 from support.raw import (
     BODY_SECONDS,
@@ -214,6 +215,7 @@ def drip(connection: Connection, data: bytes, every: float, limit: float) -> flo
     return time.monotonic() - began
 
 
+@LONG
 def test_slow_headers_slow_bodies_and_clients_that_never_read(node, sm, secret):
     """The three deadlines side by side, each on a connection of its own; meanwhile others are served."""
     big = new_value("x" * 60_000)

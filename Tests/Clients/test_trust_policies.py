@@ -11,6 +11,7 @@ from support.functions import policy
 from support.identities import as_somebody
 from support.identity_provider import IdentityProvider
 from support.keys import outcome, user
+from support.marks import LONG
 from support.node import ACCOUNT, START_SECONDS, Node, executable, new_name
 from support.operator import conclave
 from support.refusals import refusal
@@ -220,10 +221,9 @@ def test_a_trust_policy_for_a_public_issuer_must_restrict_who_gets_in(node, prov
 # ---------------------------------------------------------------- what the last release stored
 
 
+@LONG
 def test_stored_providers_and_trust_policies_outlast_the_upgrade(make_node, signer, tmp_path: Path):
     old = previous("--last")
-    if not old:
-        pytest.skip("no executable of that release: ./Tests/run --long builds it")
     node = make_node(tmp_path, binary=old, options=WATCHED).start()
     entra, github, google = (Issuer(node, signer, name) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE))
     assert entra.arn == f"{PROVIDERS}sts.example.org/tenant"

@@ -7,8 +7,10 @@ from pathlib import Path
 import pytest
 
 from harness.network import free_ports
+from harness.program import read_status
 from support import findings
-from support.cluster import STATUS_SECONDS, Cluster
+from support.cluster import Cluster
+from support.keys import SHORT
 from support.load import Load
 from support.marks import LONG
 from support.node import START_SECONDS, Node, executable
@@ -16,13 +18,12 @@ from support.operator import conclave
 from support.release import LEVEL, has_one_state, previous, status
 from support.waiting import wait_for
 
+pytestmark = pytest.mark.about("kernel")
+
 
 @pytest.fixture(scope="module", params=[pytest.param((), marks=LONG), ("--last",)], ids=["first release", "last release"])
 def old(request: pytest.FixtureRequest) -> str:
-    found = previous(*request.param)
-    if not found:
-        pytest.skip("no executable of that release: ./Tests/run --long builds it")
-    return found
+    return previous(*request.param)
 
 
 @pytest.fixture
@@ -38,7 +39,7 @@ def cluster(tmp_path: Path, old: str) -> Iterator[Cluster]:
 def change_release(cluster: Cluster, node: Node, binary: str, load: Load) -> None:
     assert node.stop() == 0, node.log_tail()
     node.binary = binary
-    node.start(same_port=True)
+    node.start(same_port=True, options=SHORT if binary == executable() else ())
     cluster.wait_until_healthy()
     load.goes_on()
 
@@ -68,7 +69,7 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     for node in cluster.nodes[1:]:
         change_release(cluster, node, new, load)
     # Whoever leads has had the time.
-    wait_for(lambda: status(new, first)["upgrade_held"], START_SECONDS, "the first node to hear that the upgrade is held")
+    wait_for(lambda: read_status(first.data)["upgrade_held"], START_SECONDS, "the first node to hear that the upgrade is held")
     assert "--activate" in upgrade(first)
     load.goes_on()
     for node in cluster.nodes:
@@ -81,13 +82,14 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     findings.wait_for_no_finding(first, "upgrade-held")
     load.goes_on()
     # A node has a hash from the first 64th entry after its start on.
-    wait_for(lambda: all("state_hash" in row for row in status(new, last)["nodes"]), START_SECONDS, "each node to hash its state", every=0.2)
+    wait_for(lambda: all("state_hash" in row for row in read_status(last.data)["nodes"]), START_SECONDS, "each node to hash its state", every=0.2)
     load.end()
-    wait_for(lambda: has_one_state(status(new, last)), START_SECONDS, "one state", every=0.2)
+    wait_for(lambda: has_one_state(read_status(last.data)), START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
     assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (LEVEL, ["0.9.0"] * 3)
 
 
+@LONG
 @pytest.mark.timeout(300)
 def test_what_is_new_begins_by_itself_and_keeps_old_programs_out(cluster: Cluster, old: str) -> None:
     for node in cluster.nodes:
@@ -98,7 +100,7 @@ def test_what_is_new_begins_by_itself_and_keeps_old_programs_out(cluster: Cluste
             assert "0.9.0 on node 1" in findings.wait_for_finding(node, "upgrade-unfinished")["text"]
             assert "older release" in findings.shown(cluster.nodes[1], "upgrade-unfinished")[0]["text"]
     findings.wait_for_no_finding(cluster.nodes[0], "upgrade-unfinished")
-    wait_for(lambda: status(executable(), cluster.nodes[0])["level"] == LEVEL, START_SECONDS, "the level to rise", every=STATUS_SECONDS)
+    wait_for(lambda: read_status(cluster.nodes[0].data)["level"] == LEVEL, START_SECONDS, "the level to rise")
     late = Node(cluster.directory / "late", binary=old, port=free_ports(1)[0])
     token = cluster.ask(cluster.program.token)
     late.start(wait=False, options=["--join", cluster.nodes[0].peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})

@@ -17,7 +17,7 @@ from support.runner import running
 from support.valkey import RIGHTS, Server, Servers, digest
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("runner"), pytest.mark.xdist_group("valkey")]
+pytestmark = pytest.mark.about("runner")
 
 
 @pytest.fixture(scope="module")
@@ -283,7 +283,7 @@ def test_any_password_and_name_stay_text(server: Server) -> None:
 
 
 def test_a_runner_of_the_release_before_says_that_it_lacks_the_function(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    old = release.previous("--last") or pytest.skip("this machine has no executable of the release before")
+    old = release.previous("--last")
     monkeypatch.setattr("support.runner.executable", lambda: old)
     client, name = own_node.client(), new_name()
     client.create_secret(Name=name, SecretString="{}")

@@ -14,6 +14,7 @@ from support.audit import metrics, records, told
 from support.cluster import Cluster
 from support.functions import policy
 from support.keys import Somebody, let, make_key, neighbour, user
+from support.marks import LONG
 from support.node import Node, executable, new_name, new_token, with_options
 from support.operator import conclave
 from support.regions import AWAY, Regions
@@ -21,7 +22,7 @@ from support.release import previous
 from support.waiting import wait_for
 from support.wire import Answer
 
-pytestmark = [pytest.mark.about("watch"), pytest.mark.xdist_group("watch")]
+pytestmark = pytest.mark.about("watch")
 
 WATCHED = ["--ops-listen", "127.0.0.1:0"]
 READ = "secretsmanager:GetSecretValue"
@@ -257,6 +258,7 @@ def test_watchers_have_a_limit_of_their_own_and_do_not_delay_the_stop(make_node)
     assert node.stop() == 0
 
 
+@LONG
 def test_a_cursor_is_good_on_every_node_until_the_majority_is_lost(tmp_path, folder):
     cluster = Cluster(tmp_path, options=WATCHED)
     try:
@@ -287,7 +289,7 @@ def test_a_cursor_is_good_on_every_node_until_the_majority_is_lost(tmp_path, fol
 
 
 def test_the_call_is_unknown_until_the_upgrade_is_finished(make_node):
-    last = previous("--last") or pytest.skip("the last release is not built")
+    last = previous("--last")
     node = make_node(binary=last)
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     for binary in (last, executable()):

@@ -2,9 +2,7 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -13,7 +11,7 @@ import yaml
 
 from harness.network import free_ports
 from support.cluster import Cluster
-from support.marks import LONG
+from support.debian import find_promtool
 from support.node import REPOSITORY
 from support.operator import conclave
 from support.regions import Regions
@@ -29,10 +27,7 @@ QUERIES = [target["expr"] for panel in PANELS for target in panel.get("targets",
 
 
 def promtool(*arguments: object) -> None:
-    program = os.environ.get("CONCLAVE_PROMTOOL") or shutil.which("promtool")
-    if not program:
-        pytest.skip("promtool is not there; ./Tests/run takes it from Debian's package prometheus")
-    done = subprocess.run([program, *map(str, arguments)], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([find_promtool(), *map(str, arguments)], capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -68,7 +63,6 @@ def test_a_running_cluster_has_every_metric_that_is_asked_for(tmp_path: Path) ->
         cluster.end()
 
 
-@LONG
 def test_alerts_ring_when_they_should() -> None:
     promtool("test", "rules", WATCH / "alerts.test.yaml")
 

@@ -6,6 +6,7 @@ import re
 import subprocess
 
 import pytest
+import yaml
 
 from support.node import REPOSITORY
 from support.programs import conda
@@ -23,6 +24,14 @@ def test_actionlint_accepts_the_workflow_and_shellcheck_its_scripts() -> None:
 
 def test_its_scripts_exist_and_the_manual_names_its_settings() -> None:
     scripts = re.findall(r"\./([\w/]+)", WORKFLOW.read_text())
-    assert len(scripts) == 3 and all(os.access(REPOSITORY / script, os.X_OK) for script in scripts)
+    assert len(set(scripts)) == 3 and all(os.access(REPOSITORY / script, os.X_OK) for script in scripts)
     described = re.findall(r"^\| `([A-Z_]+)`", (REPOSITORY / "docs/develop/release.md").read_text(), flags=re.M)
     assert set(re.findall(r"(?:vars|secrets)\.(\w+)", WORKFLOW.read_text())) == set(described)
+
+
+def test_publishing_waits_for_every_part_of_the_test_run() -> None:
+    jobs = yaml.safe_load(WORKFLOW.read_text())["jobs"]
+    usage = subprocess.run([REPOSITORY / "Tests/run", "--help"], capture_output=True, text=True, check=True).stdout
+    parts = set(re.findall(r"^  (--\w+)", usage, flags=re.M)) - {"--long"}
+    assert parts == {word for part in jobs["all"]["strategy"]["matrix"]["part"] for word in part.partition(" -- ")[0].split()}
+    assert "all" in jobs["publish"]["needs"]

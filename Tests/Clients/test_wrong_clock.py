@@ -28,7 +28,7 @@ from support.seals import open_node, operator, wait_until
 from support.waiting import wait_for
 from test_ops import is_healthy
 
-pytestmark = [pytest.mark.about("kernel"), pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")]
+pytestmark = [pytest.mark.about("kernel"), pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")]
 
 DAY = 86_400
 
@@ -132,6 +132,7 @@ def test_a_leader_whose_clock_jumps_ahead_destroys_nothing_and_gives_way(cluster
     assert "certificate is renewed" not in log()
 
 
+@LONG
 def test_a_node_whose_clock_is_wrong_is_not_called_healthy(cluster):
     leader, (node, _) = cluster.leader_and_others()
     number = cluster.number(node)
@@ -161,6 +162,7 @@ def test_a_follower_whose_clock_is_behind_shortens_no_recovery_window(cluster):
     assert "DeletedDate" not in leader.client().describe_secret(SecretId=name)
 
 
+@LONG
 def test_a_follower_whose_clock_is_ahead_dates_nothing_in_the_future(cluster):
     leader, (node, _) = cluster.leader_and_others()
     name = new_name()
@@ -201,6 +203,7 @@ def test_a_node_that_starts_with_a_wrong_clock_keeps_its_audit_files_and_its_pla
     cluster.wait_until_healthy()
 
 
+@LONG
 def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
     _, (node, _) = cluster.leader_and_others()
     log = logged_since(node)
@@ -219,6 +222,7 @@ def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
         assert not {"candidate", "leader"} & {json.loads(line).get("role") for line in log().splitlines()}
 
 
+@LONG
 def test_a_node_that_was_opened_with_its_clock_ahead_misses_no_later_closing(cluster):
     leader, (second, node) = cluster.leader_and_others()
     assert node.stop() == 0
@@ -255,8 +259,6 @@ def test_two_nodes_whose_clocks_differ_serve_reads_and_say_so(tmp_path):
 @LONG
 def test_nodes_of_the_last_release_are_witnesses(tmp_path):
     old = previous("--last")
-    if not old:
-        pytest.skip("no executable of the last release")
     cluster = Cluster(tmp_path, binary=old)
     try:
         new = cluster.start().nodes[0]

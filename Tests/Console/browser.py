@@ -12,6 +12,7 @@ from urllib.parse import quote, urlencode
 from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
 
 from support.node import Node
+from support.programs import system_program
 from support.sign_in import send
 from support.waiting import wait_for
 
@@ -52,8 +53,8 @@ expect.set_options(timeout=PATIENCE_MILLISECONDS)
 
 @contextmanager
 def chromium() -> Iterator[Browser]:
-    program = shutil.which("chromium")
-    assert program, "no Chromium here: install Debian's package chromium"
+    # The full browser takes six times as long to open a window.
+    program = shutil.which("chromium-headless-shell") or system_program("chromium", "chromium-headless-shell")
     with sync_playwright() as playwright:
         yield playwright.chromium.launch(executable_path=program, args=FLAGS)
 

@@ -14,6 +14,8 @@ from support.operator import conclave
 from support.sign_in import ScriptedProvider, enable, sign_in
 from support.waiting import wait_for
 
+pytestmark = pytest.mark.about("iam", "explain")
+
 MARKUP = "<img/src=x/onerror=alert(1)>"
 
 
@@ -67,6 +69,7 @@ def test_a_new_user_gets_a_right_and_a_key(console, node, sm, iam, name):
     console.lists([name])
 
 
+@LONG
 def test_a_user_has_the_policies_of_its_groups(console, iam, name):
     iam.create_user(UserName=name)
     iam.create_group(GroupName=f"{name}-team")
@@ -88,6 +91,7 @@ def test_a_user_has_the_policies_of_its_groups(console, iam, name):
     expect(console.control(f"{name}-team", "heading")).to_be_visible()
 
 
+@LONG
 def test_the_last_use_of_a_key(window, fresh_node):
     """A node writes its first use down at once, and later ones once a minute."""
     iam = fresh_node.client(service="iam")
@@ -101,6 +105,7 @@ def test_the_last_use_of_a_key(window, fresh_node):
     console.sees(f"sts in {fresh_node.region}")
 
 
+@LONG
 def test_a_role_with_a_managed_policy(console, iam, name):
     arn = f"arn:aws:iam::{ACCOUNT}:policy/{name}"
     create(console.load("access", "policies").sign_in(), "policy", name, Secrets="prod/*")
@@ -126,6 +131,7 @@ def test_a_role_with_a_managed_policy(console, iam, name):
         iam.get_role(RoleName=name)
 
 
+@LONG
 def test_the_list_of_users_finds_any_part_of_a_name_and_asks_only_about_its_page(console, iam, name):
     names = [f"{name}-{number:02}" for number in range(22)]
     for each in names:
@@ -178,6 +184,7 @@ def by_key(console, key=None):
     return console.sign_in(key)
 
 
+@LONG
 def test_a_group_gets_a_role_by_the_form_and_a_persons_sessions_are_ended(console, node, provider, user, window, name):
     by_key(console.load("access", "roles")).press("Create role")
     console.enter("Name", name)
@@ -209,6 +216,7 @@ def test_a_group_gets_a_role_by_the_form_and_a_persons_sessions_are_ended(consol
     assert [outcome(login.client("sts").get_caller_identity) for login in logins] == ["InvalidClientTokenId", "InvalidClientTokenId", "ok"]
 
 
+@LONG
 def test_who_may_read_one_folder_is_told_the_rights_of_the_lists(console, reader):
     console.load("access").sign_in(reader("prod/shop/")).sees("for iam:ListUsers")
     console.follow("Signed in")

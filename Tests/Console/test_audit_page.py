@@ -20,6 +20,8 @@ from support.marks import LONG
 from support.node import new_name, with_options
 from support.operator import conclave
 
+pytestmark = pytest.mark.about("audit")
+
 BROWSER = "Mozilla/5.0 (X11; Linux x86_64)"
 MARKUP = "<img src=x onerror=alert(1)>"
 
@@ -96,6 +98,7 @@ def test_each_filter_narrows_the_search_and_stays_in_the_address(console, shop):
     console.sees("No record matches", "Did you mean GetSecretValue?")
 
 
+@LONG
 def test_the_chart_has_a_table_and_zooms_in(console, shop):
     console.load("audit", person=shop.ann).sign_in()
     expect(console.front.get_by_role("img", name="Chart of the matches per 3 hours")).to_be_visible()
@@ -118,6 +121,7 @@ def test_the_chart_has_a_table_and_zooms_in(console, shop):
     console.sees("'fine' is no outcome")
 
 
+@LONG
 def test_a_caller_who_poses_as_the_console_hides_only_harmless_lookups(console, node, sm, user, name):
     sm.create_secret(Name=name, SecretString="x")
     key = user(document([f"secretsmanager:{each}" for each in ("DescribeSecret", "GetSecretValue", "PutSecretValue")], Resource="*"))
@@ -138,6 +142,7 @@ def test_a_caller_who_poses_as_the_console_hides_only_harmless_lookups(console, 
     assert "lookups=shown" in console.page.url
 
 
+@LONG
 def test_one_click_explains_a_refusal(console, node, iam, user, shop):
     key = user(document(["secretsmanager:BatchGetSecretValue"], Resource="*"))
     who = key["UserName"]
@@ -176,6 +181,7 @@ def test_no_cell_of_an_export_is_a_formula_and_markup_stays_text(console, node, 
     console.sees(f"'{MARKUP}' is not an action")
 
 
+@LONG
 def test_the_activity_of_a_secret_with_each_set_of_rights(console, window, user, reader, shop):
     console.load("secrets", shop.db).sign_in().follow("Activity")
     actions(console).to_have_text(["GetSecretValue"] * 3 + ["CreateSecret"])
@@ -196,6 +202,7 @@ def test_the_activity_of_a_secret_with_each_set_of_rights(console, window, user,
     expect(limited.row("DescribeSecret").first).to_contain_text(key["UserName"])
 
 
+@LONG
 def test_a_person_who_may_read_one_folder_is_told_the_rights(console, sm, reader, name):
     sm.create_secret(Name=f"{name}/db", SecretString="x")
     console.load("secrets", f"{name}/db", "activity").sign_in(reader(f"{name}/"))
@@ -205,11 +212,13 @@ def test_a_person_who_may_read_one_folder_is_told_the_rights(console, sm, reader
     expect(console.control("Export CSV")).to_be_disabled()
 
 
+@LONG
 def test_the_page_says_when_the_trail_is_off(window, fresh_node):
     assert conclave("audit", "off", "--data-dir", fresh_node.data).returncode == 0
     window(fresh_node).load("audit").sign_in().sees("The audit trail is off", "conclave audit on")
 
 
+@LONG
 def test_the_page_and_the_export_say_whose_records_are_missing(window, cluster, node, shop, revive):
     lost = next(each for each in cluster.leader_and_others()[1] if each is not node)
     number = cluster.number(lost)
@@ -222,6 +231,7 @@ def test_the_page_and_the_export_say_whose_records_are_missing(window, cluster, 
     assert exported(console)[0].endswith("-incomplete.csv")
 
 
+@LONG
 def test_a_count_needs_a_start_and_adds_up_over_its_pages(node, shop):
     for members in ({"interval_seconds": 60}, {"interval_seconds": 0, "since": "1h"}, {"interval_seconds": 1, "since": "1h", "order": "follow"}):
         assert search(node, **members)["__type"] == "InvalidRequestException"

@@ -38,6 +38,7 @@ def test_changes_are_commands_that_work_on_a_node(console, node):
     console.sees(f"Node {words[words.index('--to') + 1]}, term")
 
 
+@LONG
 def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, request):
     (tmp_path / "snapshots").mkdir()
     regions = Regions(tmp_path, options=("--snapshot-directory", str(tmp_path / "snapshots")))
@@ -79,6 +80,7 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
     expect(console.page.locator("main .good")).to_have_count(0)
 
 
+@LONG
 def test_only_a_region_that_answers_is_catching_up(window):
     states = window().load().page.evaluate("""async () => {
         const { regionState } = await import("/console/cluster/links.js");
@@ -96,6 +98,7 @@ def test_a_fault_of_a_secret_keeps_the_cluster_from_being_called_healthy(window,
         sm.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
 
 
+@LONG
 def test_missing_rights_are_named(window, user, reader):
     console = window().load("cluster").sign_in(user(document("conclave:DescribeCluster", Resource="*")))
     console.sees("not all findings are known", "conclave:GetStatus", "conclave:DescribeBackups", "conclave:ListSeals", "3 of 3 answer")
@@ -114,6 +117,7 @@ def test_the_looks(window, node, cluster, revive):
     check(console, "cluster-degraded")
 
 
+@LONG
 def test_a_node_without_its_audit_trail_stands_out(console, node, cluster, revive):
     other = next(each for each in cluster.nodes if each is not node)
     other.stop()
@@ -125,6 +129,7 @@ def test_a_node_without_its_audit_trail_stands_out(console, node, cluster, reviv
         other.stop()
 
 
+@LONG
 def test_one_node_after_the_other_is_killed(window, cluster, revive, sm, name):
     value = new_value()
     sm.create_secret(Name=name, SecretString=value)

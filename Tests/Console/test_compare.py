@@ -61,6 +61,7 @@ def test_missing_secrets_and_members_without_a_value(console, folders):
     expect(console.front.get_by_label("Name", exact=True)).to_have_value(f"{right}mail/relay")
 
 
+@LONG
 def test_unread_members_are_not_called_equal(window, sm, name):
     for side in "ab":
         sm.create_secret(Name=f"{name}/{side}/db", SecretString=json.dumps({"host": VALUE}))
@@ -83,6 +84,7 @@ def test_unread_members_are_not_called_equal(window, sm, name):
     console.sees("members not compared yet")
 
 
+@LONG
 def test_what_somebody_cannot_see_is_neither_missing_nor_equal(console, window, reader, user, folders):
     left, right = folders
     console.load("compare", left=left, right=right).sign_in(reader(left)).sees("6 could not be compared")
@@ -97,6 +99,7 @@ def test_what_somebody_cannot_see_is_neither_missing_nor_equal(console, window, 
     console.misses("the same members")
 
 
+@LONG
 def test_a_right_from_the_secrets_own_policies_disables_no_button(window, user, sm, name):
     key = user(policy({"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}))
     actions, caller = ["secretsmanager:GetSecretValue", "secretsmanager:TagResource"], f"arn:aws:iam::{ACCOUNT}:user/{key['UserName']}"

@@ -71,6 +71,7 @@ def test_a_pasted_file_becomes_rows_and_a_wrong_one_names_its_lines(console, sm,
     assert list(stored.items()) == [("USER", "<b>"), ("PASSWORD", f"{value} #$"), ("PEM", "a\nb"), ("EMPTY", ""), ("__proto__", "$USER")]
 
 
+@LONG
 def test_a_chosen_file_joins_the_members_that_are_there(window, sm, name):
     sm.create_secret(Name=name, SecretString='{"id": 1.0, "port": 5432}')
     console = window().load("secrets", name).sign_in()
@@ -91,6 +92,7 @@ def test_a_chosen_file_joins_the_members_that_are_there(window, sm, name):
     assert sm.get_secret_value(SecretId=name)["SecretString"] == '{"id": 1.0, "port": 6432, "utf-8-sig": "ü"}'
 
 
+@LONG
 def test_a_look_at_the_file_editor_changes_no_plain_value(window, sm, name):
     sm.create_secret(Name=name, SecretString="first")
     console = window().load("secrets", name).sign_in()
@@ -103,6 +105,7 @@ def test_a_look_at_the_file_editor_changes_no_plain_value(window, sm, name):
         assert sm.get_secret_value(SecretId=name)["SecretString"] == value
 
 
+@LONG
 def test_the_snippet_gives_a_program_the_variables_of_the_file(window, name):
     console = window().load("new", name=name).sign_in()
     console.press(".env file")

@@ -80,6 +80,7 @@ def test_folders_and_any_part_of_a_name(console, shop):
     assert not calls(console, "GetSecretValue")
 
 
+@LONG
 def test_the_list_does_not_wait_for_counts(window, shop):
     console, held = window(), []
     console.page.route(f"{console.node.endpoint}/", lambda route: held.append(route) if "Counts" in route.request.post_data else route.fallback())
@@ -89,6 +90,7 @@ def test_the_list_does_not_wait_for_counts(window, shop):
     expect(console.row("prod/")).to_contain_text("over 1,000 secrets")
 
 
+@LONG
 def test_filters_orders_pages_and_deleted_secrets(console, many):
     folder, names = many
     console.load("secrets").sign_in().enter("Search", "needle")
@@ -112,6 +114,7 @@ def test_filters_orders_pages_and_deleted_secrets(console, many):
     expect(console.front.locator("tbody a").first).to_have_text(names[-1])
 
 
+@LONG
 def test_the_state_of_a_rotation_is_true(window, node, sm, name):
     def start(leaf):
         function = register(node)
@@ -135,6 +138,7 @@ def test_the_state_of_a_rotation_is_true(window, node, sm, name):
         sm.delete_secret(SecretId=f"{name}/{leaf}", ForceDeleteWithoutRecovery=True)
 
 
+@LONG
 def test_the_quick_search_finds_secrets_parameters_and_pages(console, node, shop):
     node.client(service="ssm").put_parameter(Name=f"/{shop}prod/payments/url", Value="x", Type="String", Overwrite=True)
     console.load("keys").sign_in().front.wait_for()
@@ -172,6 +176,7 @@ def test_a_reader_of_one_folder_sees_only_that_and_changes_nothing(console, read
     assert not calls(console, "ListSecrets")
 
 
+@LONG
 def test_who_may_only_list_or_only_read_finds_a_way(window, user, shop):
     console = window().load("secrets", folder=shop).sign_in(user(document("secretsmanager:ListSecrets", Resource="*")))
     console.lists([shop + name for name in SHOP])
@@ -184,6 +189,7 @@ def test_who_may_only_list_or_only_read_finds_a_way(window, user, shop):
     expect(console.front.locator("h1")).to_have_text(shop + SHOP[0])
 
 
+@LONG
 def test_several_are_tagged_deleted_and_restored_and_a_failure_is_named(console, sm, user, name):
     names = [f"{name}/{leaf}" for leaf in "abc"]
     arns = [sm.create_secret(Name=each, Tags=[{"Key": "old", "Value": "1"}])["ARN"] for each in names]
@@ -230,6 +236,7 @@ def test_several_are_tagged_deleted_and_restored_and_a_failure_is_named(console,
     expect(console.control(f"Select {names[0]}", "checkbox")).not_to_be_checked()
 
 
+@LONG
 def test_several_are_replicated_and_the_other_regions_refusal_is_named(window, by_keyboard, regions, name):
     names, there = [f"{name}/free", f"{name}/taken"], regions.away.client()
     for each in names:
@@ -248,6 +255,7 @@ def test_several_are_replicated_and_the_other_regions_refusal_is_named(window, b
     assert [there.get_secret_value(SecretId=each)["SecretString"] for each in names] == names
 
 
+@LONG
 def test_a_replication_that_is_stopped_claims_no_replica(window, regions, name):
     regions.home.client().create_secret(Name=f"{name}/a", SecretString="a")
     console, held = window(regions.home).load("secrets", folder=f"{name}/").sign_in(), []

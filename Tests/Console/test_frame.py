@@ -2,6 +2,7 @@
 from playwright.sync_api import expect
 
 from support.identities import document
+from support.marks import LONG
 from support.node import new_value
 
 AREAS = ("Secrets", "Parameters", "Rotation", "Access", "Audit", "Keys", "Cluster", "Overview")
@@ -15,6 +16,7 @@ def test_every_area_opens_for_somebody_with_few_rights(console, reader, name):
         console.misses("This page cannot be shown")
 
 
+@LONG
 def test_a_disabled_button_names_the_right_and_does_nothing(window, sm, reader, name):
     sm.create_secret(Name=f"{name}/a", SecretString="x")
     console = window(by_keyboard=True).load("secrets", f"{name}/a").sign_in(reader(f"{name}/"))
@@ -44,6 +46,7 @@ def test_back_keeps_a_form_until_it_is_sent_or_discarded(console, name):
     expect(field).to_have_value("")
 
 
+@LONG
 def test_a_form_that_is_saved_after_back_is_not_kept(window, name):
     console, held = window().load("keys").sign_in(), []
     console.go("new")
@@ -59,6 +62,7 @@ def test_a_form_that_is_saved_after_back_is_not_kept(window, name):
     expect(console.front.get_by_label("Name", exact=True)).to_have_value("")
 
 
+@LONG
 def test_a_kept_page_hides_its_value_again(console, sm, user, name):
     """Somebody who may not describe a secret has its value and its policy on one page."""
     value = new_value()
@@ -74,6 +78,7 @@ def test_a_kept_page_hides_its_value_again(console, sm, user, name):
     console.misses(value)
 
 
+@LONG
 def test_a_change_in_a_dialog_keeps_the_input_behind_it(console, sm, iam, name):
     sm.create_secret(Name=name, SecretString="x")
     iam.create_user(UserName=name)
@@ -89,6 +94,7 @@ def test_a_change_in_a_dialog_keeps_the_input_behind_it(console, sm, iam, name):
     expect(console.row(name).first).to_contain_text("Yes")
 
 
+@LONG
 def test_what_is_typed_while_a_page_refreshes_stays(window, sm, name):
     sm.create_secret(Name=name, SecretString="x")
     console, held = window().load("secrets", name, "permissions").sign_in(), []
@@ -102,6 +108,7 @@ def test_what_is_typed_while_a_page_refreshes_stays(window, sm, name):
     expect(console.front.get_by_label("Policy", exact=True)).to_have_value("{")
 
 
+@LONG
 def test_signing_out_discards_a_kept_form(window, name):
     console = window().load("new").sign_in()
     console.enter("Name", name)
@@ -111,6 +118,7 @@ def test_signing_out_discards_a_kept_form(window, name):
     expect(console.front.get_by_label("Name", exact=True)).to_have_value("")
 
 
+@LONG
 def test_a_dialog_with_input_outlasts_escape_and_back(console, sm, name):
     sm.create_secret(Name=name, SecretString="x")
     dialogs = console.page.locator("dialog")
@@ -131,6 +139,7 @@ def test_a_dialog_with_input_outlasts_escape_and_back(console, sm, name):
     assert sm.describe_secret(SecretId=name)["Description"] == "Typed with care"
 
 
+@LONG
 def test_a_new_access_key_outlasts_escape_and_back(console, iam, name):
     iam.create_user(UserName=name)
     console.load("keys").sign_in().go("access", "users", name)
@@ -147,6 +156,7 @@ def test_a_new_access_key_outlasts_escape_and_back(console, iam, name):
     expect(console.page.locator("dialog")).to_have_count(0)
 
 
+@LONG
 def test_an_area_that_was_opened_without_a_node_loads_when_the_node_is_back(window, fresh_node):
     console = window(fresh_node).load("keys").sign_in()
     fresh_node.kill()
@@ -156,6 +166,7 @@ def test_an_area_that_was_opened_without_a_node_loads_when_the_node_is_back(wind
     expect(console.control("Parameters", "heading")).to_be_visible()
 
 
+@LONG
 def test_a_secret_outside_the_folder_cannot_be_retrieved(window, sm, reader, name):
     sm.create_secret(Name=f"{name}-other/a", SecretString="x")
     window().load("secrets", f"{name}-other/a").sign_in(reader(f"{name}/")).lacks("Retrieve value", "secretsmanager:GetSecretValue")

@@ -1,10 +1,13 @@
 """KMS keys."""
+import pytest
 from looks import check
 from playwright.sync_api import expect
 
 from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, new_value
+
+pytestmark = pytest.mark.about("kms")
 
 
 def test_a_key_is_made_rotated_used_and_disabled(console, node, sm, name):
@@ -32,6 +35,7 @@ def test_a_key_is_made_rotated_used_and_disabled(console, node, sm, name):
     console.sees("is disabled", "Look at its key under Keys")
 
 
+@LONG
 def test_a_taken_alias_makes_no_key(window, node, name):
     kms = node.client(service="kms")
     kms.create_alias(AliasName=f"alias/{name}", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
@@ -44,6 +48,7 @@ def test_a_taken_alias_makes_no_key(window, node, name):
     assert kms.list_keys()["Keys"] == keys
 
 
+@LONG
 def test_a_policy_that_somebody_else_has_changed_is_not_overwritten(window, node):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]
@@ -56,6 +61,7 @@ def test_a_policy_that_somebody_else_has_changed_is_not_overwritten(window, node
     console.sees("Somebody has changed this policy")
 
 
+@LONG
 def test_a_change_that_fails_after_its_page_was_left_is_told(window, node):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]
@@ -72,6 +78,7 @@ def test_a_change_that_fails_after_its_page_was_left_is_told(window, node):
         kms.cancel_key_deletion(KeyId=key)
 
 
+@LONG
 def test_buttons_name_the_missing_right(window, node, user):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]

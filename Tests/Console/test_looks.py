@@ -5,6 +5,7 @@ import pytest
 from looks import check
 
 from support.functions import Turn, register
+from support.marks import LONG
 
 SECRET = "prod/shop/database"
 
@@ -38,6 +39,7 @@ def test_the_way_to_a_first_secret(window, fresh_node):
     check(console, "outage")
 
 
+@LONG
 def test_the_pages_of_secrets(window, shop):
     console = window().load().sign_in()
     console.go("secrets", SECRET, "rotation")

@@ -68,6 +68,7 @@ def test_the_generator_favors_no_character_and_leaves_out_no_class(window):
     assert Counter(page.evaluate(COUNTED_DRAW, alphabet)) == dict.fromkeys(alphabet, 12)
 
 
+@LONG
 def test_the_whole_form_and_its_code_make_the_same_secret(console, node, sm, name, tmp_path):
     value, description = new_value(), """It's "${quoted}" $(not run) \\"""
     console.load("new").sign_in().enter("Name", name)
@@ -104,6 +105,7 @@ def test_the_whole_form_and_its_code_make_the_same_secret(console, node, sm, nam
         assert ACCOUNT in sm.get_resource_policy(SecretId=each)["ResourcePolicy"]
 
 
+@LONG
 @pytest.mark.parametrize(("language", "value"), [("CLI", "hidden"), ("Python", "für\r\n")], ids=["CLI", "Python"])
 def test_the_code_keeps_texts_as_they_are(window, node, sm, name, tmp_path, language, value):
     console = window().load("new").sign_in()
@@ -117,6 +119,7 @@ def test_the_code_keeps_texts_as_they_are(window, node, sm, name, tmp_path, lang
     assert (sm.describe_secret(SecretId=name)["Description"], value_of(sm, name)) == ("file://secret.txt", value)
 
 
+@LONG
 def test_who_may_not_set_a_policy_is_refused_or_keeps_its_text(window, sm, user, name):
     console = window().load("new", name=name).sign_in(user(document("secretsmanager:CreateSecret", Resource="*")))
     console.enter("Value of row 1", "x")

@@ -97,6 +97,7 @@ def test_each_finding_leads_to_its_fix(console):
     expect(finding(console, "backup-unscheduled")).to_contain_text("Set snapshot-directory")
 
 
+@LONG
 def test_expiry_and_changes_come_without_a_walk_over_the_secrets(window):
     console = window().load().sign_in()
     expiring = card(console, "Expires soon").locator("li")
@@ -110,6 +111,7 @@ def test_expiry_and_changes_come_without_a_walk_over_the_secrets(window):
     expect(console.front.locator("li")).to_have_count(8)
 
 
+@LONG
 def test_a_reader_of_one_folder_gets_the_news_of_that_folder(console, reader):
     console.load().sign_in(reader("prod/shop/")).sees("your 5 secrets", "conclave:GetStatus", "cloudtrail:LookupEvents")
     expect(card(console, "Needs attention").locator("strong")).to_have_text(["prod/shop/database", "prod/shop/webhook"])
@@ -132,6 +134,7 @@ def test_somebody_without_rights_is_not_told_that_all_is_well(window, iam):
     expect(console.page.locator("main .good")).to_have_count(0)
 
 
+@LONG
 def test_an_empty_account_is_green_only_while_all_is_known(window, fresh_node):
     console = window(fresh_node)
     console.page.clock.install()

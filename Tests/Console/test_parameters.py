@@ -10,6 +10,8 @@ from support.marks import LONG
 from support.node import new_name, new_value
 from support.parameters import ByHand, arn, described, get, history, parameter_policy, put, statement, tag_list, tags
 
+pytestmark = pytest.mark.about("parameterstore")
+
 MARKUP = "<img src=x onerror=alert(1)><b>bold</b>"
 
 
@@ -32,6 +34,7 @@ def decryptions(console):
     return sum('"WithDecryption":true' in (request.post_data or "") for request in console.requests)
 
 
+@LONG
 def test_folders_search_and_pages(console, node, ssm, path):
     ByHand(node).put_all([f"{path}/many/{number:02}" for number in range(51)] + [f"{path}/pay/eu/Stripe-key", f"{path}/top"])
     console.load("parameters", folder=path).sign_in()
@@ -90,6 +93,7 @@ def test_a_secure_string_from_its_form_to_its_deletion(console, ssm, path):
     console.sees("This does not exist.")
 
 
+@LONG
 def test_an_edit_that_collides_is_caught(console, ssm, path):
     put(ssm, path, Value="first")
     console.load("parameters", path).sign_in()
@@ -120,6 +124,7 @@ def test_an_edit_that_collides_is_caught(console, ssm, path):
     assert ssm.get_parameters(Names=[path])["Parameters"] == []
 
 
+@LONG
 def test_history_and_labels(console, ssm, path):
     def labels():
         return [version["Labels"] for version in history(ssm, path)]
@@ -151,6 +156,7 @@ def test_history_and_labels(console, ssm, path):
     assert labels() == [[], [], []]
 
 
+@LONG
 def test_details_and_tags_and_markup_stays_text(console, ssm, path):
     name, hourly = f"{path}/motd", parameter_policy("NoChangeNotification", After="36", Unit="Hours")
     put(ssm, name, Value=MARKUP, Description=MARKUP, Tier="Advanced", Policies=json.dumps([hourly]), Tags=tag_list(old="x"))
@@ -182,6 +188,7 @@ def test_details_and_tags_and_markup_stays_text(console, ssm, path):
     assert tags(ssm, name) == {"new": "x"}
 
 
+@LONG
 def test_somebody_who_may_read_one_path(console, node, ssm, path, person):
     value = put(ssm, f"{path}/app/password", Type="SecureString")
     put(ssm, f"{path}/other/password")
@@ -200,6 +207,7 @@ def test_somebody_who_may_read_one_path(console, node, ssm, path, person):
     console.lacks("Retrieve value", "ssm:GetParameter")
 
 
+@LONG
 def test_somebody_who_may_change_one_path_and_list_nothing(console, node, ssm, path, person):
     name = f"{path}/host"
     console.load("parameters").sign_in(person(statement("Allow", "*", arn(node, f"{path}/*")), statement("Deny", "DescribeParameters")))
@@ -231,6 +239,7 @@ def shop(ssm):
     ssm.label_parameter_version(Name="/prod/shop/api-url", ParameterVersion=2, Labels=["stable", "release-4.2"])
 
 
+@LONG
 def test_the_look_of_the_list(window, shop):
     check(window().load("parameters", folder="/prod/shop/").sign_in(), "parameters")
 

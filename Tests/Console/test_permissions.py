@@ -7,6 +7,7 @@ from playwright.sync_api import expect
 
 from support.identities import as_somebody, document
 from support.keys import outcome
+from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
 
@@ -35,6 +36,7 @@ def is_new_to_the_command(node, *arguments):
     return json.loads(done.stdout)["changed"]
 
 
+@LONG
 def test_grants_are_those_of_the_command_and_the_list_says_why(console, node, iam, name, secret):
     iam.create_user(UserName=name)
     iam.create_group(GroupName=f"team-{name}")
@@ -62,6 +64,7 @@ def test_grants_are_those_of_the_command_and_the_list_says_why(console, node, ia
     expect(console.row("through the group")).to_contain_text(f"Read and write {name}/*")
 
 
+@LONG
 def test_a_grant_overwrites_nothing_and_becomes_a_managed_policy_without_room(console, node, iam, name, secret):
     iam.create_user(UserName=name)
     assert is_new_to_the_command(node, "--user", name, "--read", secret)
@@ -109,6 +112,7 @@ def test_the_resource_policy_is_built_checked_and_saved(console, sm, iam, name, 
     assert sm.get_resource_policy(SecretId=secret)["ResourcePolicy"] == theirs
 
 
+@LONG
 def test_no_verdict_outlasts_the_text_that_it_is_about(window, iam, name, secret):
     reader = iam.create_user(UserName=name)["User"]["Arn"]
     console, held = window().load("secrets", secret, "permissions").sign_in(), []
@@ -126,6 +130,7 @@ def test_no_verdict_outlasts_the_text_that_it_is_about(window, iam, name, secret
     console.misses("Allowed.")
 
 
+@LONG
 def test_the_right_to_remove_a_policy_is_enough_to_remove_it(window, sm, user, secret):
     arn = sm.put_resource_policy(SecretId=secret, ResourcePolicy=document(READ, Principal={"AWS": ACCOUNT}, Resource="*"))["ARN"]
     rights = [f"secretsmanager:{action}" for action in ("DescribeSecret", "GetResourcePolicy", "DeleteResourcePolicy")]
@@ -136,6 +141,7 @@ def test_the_right_to_remove_a_policy_is_enough_to_remove_it(window, sm, user, s
     assert "ResourcePolicy" not in sm.get_resource_policy(SecretId=secret)
 
 
+@LONG
 def test_the_root_can_remove_a_policy_that_denies_everything(window, sm, name):
     sm.create_secret(Name=name, SecretString="back")
     sm.put_resource_policy(SecretId=name, ResourcePolicy=document("secretsmanager:*", Effect="Deny", Principal="*", Resource="*"))
@@ -146,6 +152,7 @@ def test_the_root_can_remove_a_policy_that_denies_everything(window, sm, name):
     assert "ResourcePolicy" not in sm.get_resource_policy(SecretId=name)
 
 
+@LONG
 def test_who_may_read_one_folder_is_told_what_the_tab_needs(console, reader, name, secret):
     console.load("secrets", secret, "permissions").sign_in(reader(f"{name}/"))
     console.sees("for conclave:ListSecretAccess", "for secretsmanager:GetResourcePolicy")

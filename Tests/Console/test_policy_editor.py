@@ -28,6 +28,7 @@ def marks(console, line):
     expect(console.front.locator(".line").nth(line - 1)).to_have_class("line faulty")
 
 
+@LONG
 @pytest.mark.parametrize(("noun", "label", "faults"), [
     ("policy", "Policy", [
         ('{\n"a": 1\n"b": 2}', '"a"', "A comma is missing"),
@@ -43,11 +44,11 @@ def marks(console, line):
         (two(GOOD, Principal="*"), "Principal", "should not specify a principal"),
         (two(GOOD, Condition={"StringEquals": {"aws:UserAgent": "€"}}), "€", "printable ASCII"),
     ]),
-    pytest.param("role", "Trust policy", [
+    ("role", "Trust policy", [
         (two(TRUSTED, Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:user/nobody-at-all"}), "nobody-at-all", "Invalid principal"),
         (two(TRUSTED, Resource="*"), "Resource", "prohibited field"),
         (two(TRUSTED, Action="s3:Get*"), "s3:", "only specify STS"),
-    ], marks=LONG),
+    ]),
 ], ids=["identity", "trust"])
 def test_syntax_errors_and_refusals_are_shown_at_their_line(console, name, noun, label, faults):
     console.load("access", {"policy": "policies", "role": "roles"}[noun]).sign_in().press(f"Create {noun}")

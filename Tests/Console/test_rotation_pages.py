@@ -13,6 +13,8 @@ from support.identities import document
 from support.marks import LONG
 from support.node import new_token, new_value
 
+pytestmark = pytest.mark.about("rotation")
+
 MARKUP = "the database <b>refuses</b> <img src=x>"
 
 
@@ -32,6 +34,7 @@ def iam(node):
     return node.client(service="iam")
 
 
+@LONG
 def test_a_failing_rotation_is_retried_paused_and_resumed(console, node, sm, name):
     function, value = begin(node, name), new_value()
     console.load("secrets", name, "rotation").sign_in()
@@ -72,6 +75,7 @@ def test_a_rotation_that_is_abandoned_after_set_secret_stays_red_until_a_check_p
     assert rotation(node, name)["RotationEnabled"]
 
 
+@LONG
 def test_an_edit_abandons_a_rotation_only_after_a_warning(console, node, sm, name):
     finish(node, begin(node, name), steps=2)
     console.load("secrets", name).sign_in().press("Edit value", "Save")
@@ -126,6 +130,7 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
     expect(console.row(f"{name}/a")).to_contain_text("All rotations paused")
 
 
+@LONG
 def test_who_lacks_rights_is_told_which(console, window, reader, user, node, name):
     Turn(node, begin(node, f"{name}/db")).end(MARKUP)
     console.load("secrets", f"{name}/db", "rotation").sign_in(reader(f"{name}/"))

@@ -17,6 +17,8 @@ from support.marks import LONG
 from support.node import new_value
 from support.runner import running
 
+pytestmark = pytest.mark.about("rotation")
+
 NO_RUNNER = re.compile("No runner (is running|takes the function)")
 # What is chosen, the words for it, the expression, and what holds for the start of each window.
 SCHEDULES = [
@@ -90,15 +92,15 @@ def test_a_first_rotation_is_set_up_left_resumed_and_finished(console, node, sm,
     assert (value["issuer"], len(value["key"])) == ("shop", 48)
 
 
+@LONG
 @pytest.mark.parametrize(("kind", "entries", "options"), [
     ("Valkey or Redis", {"Administrator's secret": "{}/keeper"}, "--kind valkey --read-secret {}/keeper"),
     ("HTTPS endpoint", {"URL": "https://rotate.example.org/step", "Signing secret": "{}/keeper"},
      "--kind url --read-secret {0}/keeper --env URL=https://rotate.example.org/step --env SIGNING_SECRET={0}/keeper"),
-    *[pytest.param(*case, marks=LONG) for case in (
-        ("Random value", {}, "--kind generated --env JSON_KEY=password"),
-        ("PostgreSQL, one user", {}, "--kind postgresql-single-user"),
-        ("MySQL or MariaDB, one user", {}, "--kind mysql-single-user"),
-        ("MySQL or MariaDB, alternating users", {"Administrator's secret": "{}/keeper"}, "--kind mysql-alternating-users --read-secret {}/keeper"))],
+    ("Random value", {}, "--kind generated --env JSON_KEY=password"),
+    ("PostgreSQL, one user", {}, "--kind postgresql-single-user"),
+    ("MySQL or MariaDB, one user", {}, "--kind mysql-single-user"),
+    ("MySQL or MariaDB, alternating users", {"Administrator's secret": "{}/keeper"}, "--kind mysql-alternating-users --read-secret {}/keeper"),
 ])
 def test_the_console_makes_what_the_command_makes(window, node, sm, iam, name, kind, entries, options):
     for secret in ("app", "keeper"):
@@ -146,6 +148,7 @@ def test_an_existing_function_gets_the_rights_that_it_lacks(console, node, sm, n
     assert command(node, "function", "delete", name).returncode == 0
 
 
+@LONG
 def test_the_dates_of_a_schedule_are_those_of_the_node(console, node, sm, name):
     function = register(node).split(":")[-1]
     sm.create_secret(Name=name, SecretString=new_value())
@@ -232,6 +235,7 @@ def test_how_the_set_up_looks(window, node, sm):
     check(console, "rotation-half-done")
 
 
+@LONG
 def test_the_proposed_name_of_a_function_is_free(window, node, sm, name):
     short = name[:20]
     sm.create_secret(Name=short, SecretString="x")

@@ -50,6 +50,7 @@ def test_members_are_revealed_and_copied_one_by_one(console, sm, reader, name):
     console.sees("The value has changed since you retrieved it")
 
 
+@LONG
 def test_who_may_only_read_is_told_the_right_of_each_change(window, sm, reader, name):
     first = sm.create_secret(Name=f"{name}/db", SecretString="a", Tags=[{"Key": "team", "Value": "shop"}])["VersionId"]
     sm.put_secret_value(SecretId=f"{name}/db", SecretString="b")
@@ -70,6 +71,7 @@ def test_who_may_only_read_is_told_the_right_of_each_change(window, sm, reader, 
     console.lacks("Store secret", "secretsmanager:CreateSecret")
 
 
+@LONG
 def test_the_snippets_get_the_value_whatever_the_names(console, node, sm, name, tmp_path):
     name, key, value = f"-{name}/=1+@", """it's "$(touch run)" #a.b\\*ü""", new_value()
     text = json.dumps({key: value, "line\nend": ""})
@@ -131,6 +133,7 @@ def test_edit_compare_and_go_back(console, node, sm, user, name):
     assert value_of(sm, name) == text
 
 
+@LONG
 def test_a_binary_value_differs_from_its_base64(window, sm, name):
     first = sm.create_secret(Name=name, SecretString="/w==")["VersionId"]
     sm.put_secret_value(SecretId=name, SecretBinary=b"\xff")
@@ -139,6 +142,7 @@ def test_a_binary_value_differs_from_its_base64(window, sm, name):
     console.sees("Changed", "Binary, as Base64")
 
 
+@LONG
 def test_editing_spoils_no_value(window, sm, name):
     sm.create_secret(Name=name)
     console = window().load("secrets", name).sign_in()
@@ -164,6 +168,7 @@ def test_editing_spoils_no_value(window, sm, name):
         assert sm.get_secret_value(SecretId=name)[member] == after
 
 
+@LONG
 def test_rows_that_come_and_go_keep_the_layout(window, sm, name):
     sm.create_secret(Name=name, SecretString=json.dumps({"a": 1, "b": 2.0}, indent=2))
     console = window().load("secrets", name).sign_in()
@@ -175,6 +180,7 @@ def test_rows_that_come_and_go_keep_the_layout(window, sm, name):
     assert value_of(sm, name) == json.dumps({"b": 2.0, "c": "3"}, indent=2)
 
 
+@LONG
 def test_a_slip_in_a_row_changes_no_type_and_enter_adds_no_line(window, sm, name):
     sm.create_secret(Name=name, SecretString='{"hosts": ["a"], "password": "old"}')
     console = window().load("secrets", name).sign_in()
@@ -189,6 +195,7 @@ def test_a_slip_in_a_row_changes_no_type_and_enter_adds_no_line(window, sm, name
     assert value_of(sm, name) == '{"hosts": [], "password": "new"}'
 
 
+@LONG
 def test_json_that_an_edit_breaks_is_saved_only_after_a_warning(window, sm, name):
     name = sm.create_secret(Name=f"{name}/db", SecretString='{"a": 1}')["Name"]
     # The address as somebody types it.
@@ -202,6 +209,7 @@ def test_json_that_an_edit_breaks_is_saved_only_after_a_warning(window, sm, name
     assert value_of(sm, name) == '{"a": 2,}'
 
 
+@LONG
 def test_another_text_is_saved_after_a_lost_answer(window, sm, name):
     def lose_answer(route):
         if "PutSecretValue" not in route.request.headers.get("x-amz-target", ""):
@@ -224,6 +232,7 @@ def test_another_text_is_saved_after_a_lost_answer(window, sm, name):
     assert value_of(sm, name) == "third"
 
 
+@LONG
 def test_a_description_that_nobody_edits_stays(window, sm, name):
     sm.create_secret(Name=name, Description="two\r\nlines")
     console = window().load("secrets", name).sign_in()
@@ -232,6 +241,7 @@ def test_a_description_that_nobody_edits_stays(window, sm, name):
     assert sm.describe_secret(SecretId=name)["Description"] == "two\r\nlines"
 
 
+@LONG
 @pytest.mark.parametrize("rights", ["secretsmanager:*", "secretsmanager:*SecretValue"])
 def test_an_edit_does_not_undo_a_newer_value(window, sm, user, name, rights):
     sm.create_secret(Name=name, SecretString="first")
@@ -243,6 +253,7 @@ def test_an_edit_does_not_undo_a_newer_value(window, sm, user, name, rights):
     console.sees("has changed since you began")
 
 
+@LONG
 def test_details_tags_deletion_and_restoring(console, sm, name):
     sm.create_secret(Name=name, SecretString=new_value(), Tags=[{"Key": "old", "Value": "1"}])
     console.load("secrets", name).sign_in().press("Edit details")
@@ -264,6 +275,7 @@ def test_details_tags_deletion_and_restoring(console, sm, name):
     assert (found["Description"], found["Tags"], found.get("DeletedDate")) == ("Für später", [{"Key": "new", "Value": "1"}], None)
 
 
+@LONG
 def test_a_replica_fails_is_retried_and_promoted(window, by_keyboard, regions, name):
     there, value = regions.away.client(), new_value()
     there.create_secret(Name=name, SecretString="in the way")
@@ -299,6 +311,7 @@ def test_a_replica_fails_is_retried_and_promoted(window, by_keyboard, regions, n
     home.sees("No replicas")
 
 
+@LONG
 def test_a_replica_in_another_account_is_shown(window, node):
     made = json.loads(conclave("account", "create", OTHER, "--data-dir", node.data, "--format", "json").stdout)
     root = {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}

@@ -5,6 +5,7 @@ from playwright.sync_api import expect
 
 from support.identities import document
 from support.keys import make_key
+from support.marks import LONG
 from support.node import new_value
 from support.waiting import wait_for
 
@@ -62,6 +63,7 @@ def test_the_browser_keeps_no_secret_and_time_hides_all(window, node, sm, name):
     expect(console.sign_in().front.get_by_label("Key of row 1")).to_have_value("typed")
 
 
+@LONG
 def test_tabs_share_the_session_of_a_key_until_nobody_uses_it(window, cluster, sm, name):
     value, console = new_value(), window()
     sm.create_secret(Name=name, SecretString=value)
@@ -96,6 +98,7 @@ def test_tabs_share_the_session_of_a_key_until_nobody_uses_it(window, cluster, s
     wait_for(lambda: {replay(each) for each in cluster.nodes} == {"UnrecognizedClientException"}, 30, "the revocation")
 
 
+@LONG
 def test_a_session_that_lapsed_while_no_tab_was_open_is_deleted_and_revoked(window):
     console = window()
     console.context.clock.install()
@@ -105,6 +108,7 @@ def test_a_session_that_lapsed_while_no_tab_was_open_is_deleted_and_revoked(wind
     assert console.stored() is None
 
 
+@LONG
 def test_a_session_whose_record_vanishes_is_revoked(window, sm, name):
     sm.create_secret(Name=name, SecretString="x")
     console = window()
@@ -118,6 +122,7 @@ def test_a_session_whose_record_vanishes_is_revoked(window, sm, name):
     wait_for(lambda: replay(console.node) == "UnrecognizedClientException", 30, "the revocation")
 
 
+@LONG
 def test_signing_out_sends_the_revocation_first_and_does_not_call_an_expired_session_revoked(window):
     console = window().load("secrets").sign_in()
     console.sees("Store a new secret")
@@ -129,6 +134,7 @@ def test_signing_out_sends_the_revocation_first_and_does_not_call_an_expired_ses
     assert next(each for each in console.requests if each.resource_type == "fetch").headers["x-amz-target"] == "Conclave.EndConsoleSession"
 
 
+@LONG
 def test_without_storage_a_session_lasts_as_long_as_its_page(window):
     console = window()
     console.context.add_init_script(NO_DATABASE)
@@ -137,6 +143,7 @@ def test_without_storage_a_session_lasts_as_long_as_its_page(window):
     console.sees("Access key ID")
 
 
+@LONG
 def test_who_may_not_list_sees_what_they_may_describe(window, sm, user, name):
     key = user(document("secretsmanager:DescribeSecret", Resource=sm.create_secret(Name=name, SecretString="x")["ARN"]))
     console = window().load("secrets").sign_in(key)
@@ -144,6 +151,7 @@ def test_who_may_not_list_sees_what_they_may_describe(window, sm, user, name):
     console.misses("You are not allowed")
 
 
+@LONG
 def test_who_may_read_one_secret_can_and_is_told_the_rest(window, sm, iam, user, name):
     value = new_value()
     key = user(document("secretsmanager:GetSecretValue", Resource=sm.create_secret(Name=name, SecretString=value)["ARN"]))
@@ -163,6 +171,7 @@ def test_who_may_read_one_secret_can_and_is_told_the_rest(window, sm, iam, user,
     console.sees("its access key was switched off")
 
 
+@LONG
 def test_who_has_one_of_two_rights_is_told_the_other(window, node, sm, user, name):
     sm.create_secret(Name=name, SecretString=new_value(), KmsKeyId=make_key(node))
     key = user(document(["secretsmanager:*", "iam:ListUserPolicies"], Resource="*"))

@@ -9,9 +9,12 @@ from test_session import HOSTILE, NO_DATABASE
 
 from support.identities import document
 from support.laptop import Laptop, address, finish
+from support.marks import LONG
 from support.node import new_name, new_value
 from support.operator import conclave
 from support.sign_in import CONSOLE, Browser, Login, MockProvider, Refused, enable
+
+pytestmark = pytest.mark.about("signin")
 
 
 @pytest.fixture(scope="module")
@@ -110,6 +113,7 @@ def test_a_session_from_a_link_to_signing_out(window, public, cluster, node, per
     assert console.stored() is None and person.email not in administer(node, "sessions")
 
 
+@LONG
 def test_an_ended_session_keeps_what_was_typed_and_a_revoked_grant_is_explained(window, public, node, sm, person):
     console, value = window(public), new_value()
     console.context.clock.install()
@@ -140,6 +144,7 @@ def test_an_ended_session_keeps_what_was_typed_and_a_revoked_grant_is_explained(
     check(console, "sign-in-refused")
 
 
+@LONG
 def test_without_a_majority_a_session_goes_on_and_a_failed_revocation_is_shown(window, public, cluster, node, person, revive):
     console = sign_in(window(public).load("secrets", person.secret), person)
     for other in cluster.nodes[1:]:
@@ -162,6 +167,7 @@ def test_without_a_majority_a_session_goes_on_and_a_failed_revocation_is_shown(w
     assert person.email not in administer(node, "sessions")
 
 
+@LONG
 def test_a_name_with_markup_a_cancelled_sign_in_and_a_foreign_code(window, public, provider, person):
     # An address with a space would not name the person.
     provider.add_person(person.sub, email="</dd><b/id='planted'>@example.org", email_verified=True, name=HOSTILE, groups=[person.role, HOSTILE])
@@ -188,6 +194,7 @@ def test_a_name_with_markup_a_cancelled_sign_in_and_a_foreign_code(window, publi
     check(console, "signed-in")
 
 
+@LONG
 def test_the_later_of_two_sign_ins_counts_in_all_tabs(window, public, node, person):
     console = window(public).load()
     console.press(person.button)
@@ -200,6 +207,7 @@ def test_the_later_of_two_sign_ins_counts_in_all_tabs(window, public, node, pers
         each.sees(f"{person.email} as {person.role}")
 
 
+@LONG
 @pytest.mark.parametrize("way", [(), ("--remote",)], ids=["same-device", "remote"])
 def test_a_command_line_signs_in_through_the_browser(window, node, provider, person, tmp_path, way):
     """Only a real browser applies the page's content policy to the redirect that leads to the command's port."""
@@ -220,6 +228,7 @@ def test_a_command_line_signs_in_through_the_browser(window, node, provider, per
     assert node.client(**laptop.credentials()).get_secret_value(SecretId=person.secret)["SecretString"] == person.value
 
 
+@LONG
 def test_a_browser_that_stores_nothing(window, public, person):
     console = window(public)
     console.context.add_init_script(NO_DATABASE)

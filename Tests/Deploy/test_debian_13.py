@@ -86,7 +86,7 @@ def test_the_image_has_the_authorities_of_the_system(files_of_13: Path, tmp_path
 
 
 def test_the_packages_that_the_tests_install_exist(builder: Machine) -> None:
-    scripts = "".join((REPOSITORY / name).read_text() for name in ("Tests/run", "Cluster/lib.sh"))
-    named = re.findall(r"(?:more\+=\(|\|\| echo |install_packages )([a-z][a-z0-9 .+-]+)\)?$", scripts, flags=re.M)
+    scripts = "".join((REPOSITORY / name).read_text() for name in ("Tests/tools.sh", "Cluster/lib.sh"))
+    named = re.findall(r"(?:\|\| echo |install_packages )([a-z][a-z0-9 .+-]+)$", scripts, flags=re.M)
     assert "faketime" in named
     builder.run("apt-get", "install", "--simulate", "--no-install-recommends", *" ".join(named).split())

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Callable
 
 import boto3
-import pytest
 
 from machine import ENVIRONMENT, Machine, run
 from support import manual
@@ -116,8 +115,6 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
 def of_the_previous_release(package: Path, folder: Path) -> Path:
     """The same package with the executable of the release before this one, which needs Swift's libraries and knows no `check`."""
     old = previous()
-    if not old:
-        pytest.skip("no executable of the release before this one: ./Cluster/previous --build")
     tree = folder / "old"
     run("dpkg-deb", "--raw-extract", package, tree)
     shutil.copy(old, tree / "usr/bin/conclave")

@@ -1,15 +1,13 @@
 """Seals inside the walls of the packaged service, set up as docs/run/seals.md says."""
 from __future__ import annotations
 
-import os
 import re
 import textwrap
 from pathlib import Path
 from typing import Callable
 
-import pytest
-
 from machine import Machine
+from support.marks import LONG
 from support.node import REPOSITORY
 from support.waiting import wait_for
 
@@ -26,7 +24,7 @@ def preparation(heading: str) -> str:
     return textwrap.dedent(re.search(r"(?:^    .*\n)+", MANUAL.split(f"\n### {heading}\n")[1], flags=re.M)[0])
 
 
-@pytest.mark.skipif(not os.environ.get("CONCLAVE_LONG"), reason="installs a TPM in software; CONCLAVE_LONG=1 runs it")
+@LONG
 def test_the_service_opens_by_credential_tpm_and_shares(make_machine: Callable[[], Machine], package: Path) -> None:
     machine = make_machine()
     machine.install(package)

@@ -127,7 +127,7 @@ class Release:
         stop, result = (self.folder / name for name in ("stop", "load.json"))
         for file in (stop, result):
             file.unlink(missing_ok=True)
-        command = f"exec {sys.executable} {Path(__file__).with_name('load.py')} {stop} {result}"
+        command = f"exec '{sys.executable}' '{Path(__file__).with_name('load.py')}' {stop} {result}"
         with self.kubernetes.background("load", command, **self.client_settings, AWS_MAX_ATTEMPTS=str(attempts)) as process:
             wait_for(lambda: result.exists() or process.poll() is not None, 60, "the load to begin")
             yield

@@ -20,7 +20,7 @@ import pytest
 from harness.network import free_ports
 from support.certificates import Authority
 from support.node import new_value
-from support.programs import conda
+from support.programs import conda, system_program
 from support.waiting import wait_for
 
 START_SECONDS = 90
@@ -42,9 +42,7 @@ class Login(dict):
 
 def program(name: str) -> str:
     folders = [*map(str, sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)), os.environ["PATH"], "/usr/sbin"]
-    found = shutil.which(name, path=os.pathsep.join(folders))
-    assert found, f"{name} is missing: ./Tests/run --clients installs it"
-    return found
+    return system_program(name, "mariadb-server-core mariadb-client-core" if name.startswith(("maria", "my")) else "postgresql", folders)
 
 
 class Database(ABC):
@@ -251,9 +249,9 @@ class PostgreSQL18(PostgreSQL):
 
 
 def servers(*chosen: type[Database]) -> list:
-    """For a fixture's `params`. The tests of one server stay in one process, which starts it once."""
+    """For a fixture's `params`."""
     real = {MySQL: [pytest.mark.real], PostgreSQL18: [pytest.mark.real]}
-    return [pytest.param(server, id=server.name, marks=[pytest.mark.xdist_group(server.name), *real.get(server, [])]) for server in chosen]
+    return [pytest.param(server, id=server.name, marks=real.get(server, [])) for server in chosen]
 
 
 SERVERS = servers(PostgreSQL, MariaDB, PostgreSQL18, MySQL)

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import fcntl
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -21,9 +22,14 @@ def unpacked(*packages: str) -> Path:
             if not shutil.which("apt-get"):
                 pytest.skip(f"no apt-get here, which would download {', '.join(packages)}")
             root.mkdir(exist_ok=True)
-            subprocess.run(["apt-get", "download", "-qq", *packages], cwd=root, stdout=subprocess.DEVNULL, check=True)
+            if subprocess.run(["apt-get", "download", "-qq", *packages], cwd=root, stdout=subprocess.DEVNULL).returncode != 0:
+                pytest.skip(f"apt-get could not download {', '.join(packages)}: check the network, and run apt-get update as root")
             for package in root.glob("*.deb"):
                 subprocess.run(["dpkg-deb", "--extract", package, root], check=True)
                 package.unlink()
             (root / ".unpacked").touch()
     return root
+
+
+def find_promtool() -> str:
+    return os.environ.get("CONCLAVE_PROMTOOL") or shutil.which("promtool") or str(unpacked("prometheus") / "usr/bin/promtool")

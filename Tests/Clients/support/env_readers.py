@@ -8,8 +8,6 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-import pytest
-
 from support.programs import conda
 
 Variables = dict[str, str]
@@ -41,7 +39,7 @@ def python_dotenv(files: list[Path]) -> list[Variables]:
 def node(files: list[Path]) -> list[Variables]:
     program = shutil.which("node")
     if not program or output([program, "-p", "typeof util.parseEnv"], files[0].parent).strip() != "function":
-        pytest.skip("no Node.js 20.12 or later here, whose util.parseEnv this test compares with")
+        program = conda("nodejs=20") / "bin" / "node"
     script = "JSON.stringify(process.argv.slice(1).map(file => util.parseEnv(fs.readFileSync(file, 'utf8'))))"
     return json.loads(output([program, "-p", script, *files], files[0].parent))
 

@@ -5,10 +5,13 @@ import threading
 from typing import Any, Optional
 
 from support.cluster import Cluster
+from support.marks import IS_LONG
 from support.node import START_SECONDS, new_name, new_value
 from support.waiting import wait_for
 
 CLIENTS = 4
+# Between two steps of a client. Without a pause, the clients take all processor time from the tests beside them.
+PAUSE_SECONDS = 0 if IS_LONG else 0.15
 
 
 class Load:
@@ -28,7 +31,7 @@ class Load:
     def _work(self) -> None:
         try:
             client = self._cluster.client()
-            while not self._is_over.is_set():
+            while not self._is_over.wait(PAUSE_SECONDS):
                 self._step(client, new_name("load/"))
         except BaseException as error:  # noqa: BLE001 - told by `goes_on` and `end`
             self._error = error

@@ -1,6 +1,26 @@
-"""Marks of tests. They stand apart because the benchmarks use other modules here, and have no pytest."""
+"""Marks that keep slow tests out of the default run. They stand apart because the benchmarks use other modules here, and have no pytest."""
 import os
+import random
 
 import pytest
 
-LONG = pytest.mark.skipif(not os.environ.get("CONCLAVE_LONG"), reason="./Tests/run --long has it")
+# True under ./Tests/run NAME, --long and --all.
+IS_LONG = bool(os.environ.get("CONCLAVE_LONG"))
+LONG = pytest.mark.long
+
+
+def sample(cases, traits):
+    """Samples a matrix of `pytest.param`s with a fixed seed. The default run keeps enough cases to have every trait once; the rest are LONG.
+
+    `traits` takes the values of a case, and returns a set."""
+    kept, covered = set(), set()
+    for index in random.Random(1).sample(range(len(cases)), len(cases)):
+        if new := traits(*cases[index].values) - covered:
+            kept.add(index)
+            covered |= new
+    return [case if index in kept else pytest.param(*case.values, id=case.id, marks=[*case.marks, LONG]) for index, case in enumerate(cases)]
+
+
+def long_cases(*values):
+    """The values as parameters that the default run leaves out."""
+    return [pytest.param(value, marks=LONG) for value in values]

@@ -1,11 +1,25 @@
-"""Programs of others that come from conda-forge, for the benchmarks and the tests that are marked `real`."""
+"""Programs of others, from the system or from conda-forge. A test that lacks one is skipped, and says how to get it."""
 from __future__ import annotations
 
 import fcntl
 import os
 import shutil
 import subprocess
+from collections.abc import Sequence
 from pathlib import Path
+from typing import NoReturn
+
+
+def skip(reason: str) -> NoReturn:
+    # The benchmarks use this module without pytest.
+    import pytest
+
+    pytest.skip(reason)
+
+
+def system_program(name: str, packages: str, folders: Sequence[str] = ()) -> str:
+    """The path of a program of these Debian packages, in `folders` or else on the PATH."""
+    return shutil.which(name, path=os.pathsep.join(folders) or None) or skip(f"{name} is missing: apt-get install {packages}")
 
 
 def programs_folder() -> Path:
@@ -19,10 +33,11 @@ def programs_folder() -> Path:
 
 def conda(*packages: str) -> Path:
     """The prefix that has these packages, like conda("vault=2.0"). The first call installs them; without micromamba it skips."""
-    # The benchmarks use this module without pytest.
-    import pytest
-
-    return installed(*packages) or pytest.skip(f"no micromamba here, which would install {', '.join(packages)} from conda-forge")
+    names = ", ".join(packages)
+    try:
+        return installed(*packages) or skip(f"{names} is missing: put micromamba on the PATH, and the test fetches it from conda-forge")
+    except subprocess.CalledProcessError:
+        skip(f"{names} is missing: micromamba could not fetch it; check that this machine reaches conda-forge")
 
 
 def installed(*packages: str) -> Path | None:

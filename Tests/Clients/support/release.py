@@ -18,10 +18,12 @@ from typing import Any, Callable
 
 from botocore.exceptions import ClientError
 
+from harness.program import read_status
 from support import functions, identities
 from support.contents import everything, plain
 from support.keys import make_key
 from support.node import REPOSITORY, Node
+from support.programs import skip
 
 LEFT = Path(__file__).parents[1] / "releases"
 # The newest.
@@ -32,10 +34,12 @@ DENIAL = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:DeleteSe
 POLICY = json.dumps({"Version": "2012-10-17", "Statement": [DENIAL]})
 
 
-def previous(*options: str) -> str | None:
-    """The executable of the first release, or with "--last" of the last one before this, if this machine has it."""
+def previous(*options: str) -> str:
+    """The executable of the first release, or with "--last" of the last one before this. Skips the test if it is missing."""
     found = subprocess.run([REPOSITORY / "Cluster" / "previous", *options], capture_output=True, text=True)
-    return found.stdout.strip() if found.returncode == 0 else None
+    if found.returncode != 0:
+        skip(f"an earlier release is missing: in a full clone, {' '.join(['./Cluster/previous', *options])} --build builds it")
+    return found.stdout.strip()
 
 
 def unpack(file: Path, directory: Path) -> dict:
@@ -118,6 +122,27 @@ def rotate(node: Node) -> dict:
     return {"function": function}
 
 
+def store_parameters(node: Node) -> list:
+    ssm = node.client(service="ssm")
+    for kind in ("String", "StringList", "SecureString"):
+        ssm.put_parameter(Name=f"/app/{kind}", Type=kind, Value="a,b", Description="text", Tags=[{"Key": "k", "Value": "v"}])
+        ssm.label_parameter_version(Name=f"/app/{kind}", Labels=["first"])
+        ssm.put_parameter(Name=f"/app/{kind}", Value="\u2603", Overwrite=True)
+    return all_parameters(node)
+
+
+def all_parameters(node: Node) -> list:
+    """The history and the tags of each parameter."""
+    ssm = node.client(service="ssm")
+    return plain([
+        [
+            ssm.get_parameter_history(Name=row["Name"], WithDecryption=True)["Parameters"],
+            ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=row["Name"])["TagList"],
+        ]
+        for row in ssm.describe_parameters()["Parameters"]
+    ])
+
+
 def make(executable: str, file: Path) -> None:
     with tempfile.TemporaryDirectory() as folder:
         node = Node(Path(folder), binary=executable)
@@ -131,6 +156,8 @@ def make(executable: str, file: Path) -> None:
             # Before release 0.6.0 any name will do.
             with suppress(ClientError):
                 node.client(service="kms").create_alias(AliasName="alias/mine", TargetKeyId=make_key(node))
+            if read_status(node.data).get("level", 0) >= 8:
+                told["parameters"] = store_parameters(node)
             work(client, lambda: status(executable, node)["nodes"][0].get("state_hash_index", 0) >= ENTRIES)
             told |= {"contents": plain(everything(client)), "state_hash": status(executable, node)["nodes"][0]["state_hash"]}
             if "user" in told:

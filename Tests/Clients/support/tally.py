@@ -1,15 +1,17 @@
 """How many tests a runner passed, failed and skipped: three numbers on one line.
 
-    tally.py swift LOG FAILURES     what `swift test` printed (Swift Testing, and XCTest's part)
-    tally.py pytest XML FAILURES    a JUnit report
+    tally.py swift LOG FOLDER [--strict]     what `swift test` printed (Swift Testing, and XCTest's part)
+    tally.py pytest XML FOLDER [--strict]    a JUnit report
 
-What failed, and how, is added to the file FAILURES, a line each.
+What failed is added to FOLDER/failures, and what was skipped, and why, to FOLDER/skips. With --strict, a skipped test counts as failed,
+unless its reason begins with "on request:".
 """
 from __future__ import annotations
 
 import re
 import sys
 import xml.etree.ElementTree
+from collections import Counter
 from pathlib import Path
 
 # "✔ Test run with 12 tests in 3 suites passed after 0.1 seconds." Older releases leave the suites out, and the
@@ -17,12 +19,14 @@ from pathlib import Path
 SWIFT_TESTING_RUN = re.compile(r"Test run with (\d+) tests?\b.*? (passed|failed) after")
 # One failed test; a failed suite or run has another first word. A test's own name may hold anything.
 SWIFT_TESTING_FAILURE = re.compile(r"^\W*Test (?!run with\b|case\b).* failed after [\d.]+ seconds")
-SWIFT_TESTING_SKIP = re.compile(r"^\W*Test (?!run with\b).* skipped(:|\.|$)")
+SWIFT_TESTING_SKIP = re.compile(r"^\W*Test (?!run with\b)(.*) skipped(?:: \"(.*)\"|\.)?$")
 XCTEST_RUN = re.compile(r"^\s*Executed (\d+) tests?, with (?:(\d+) tests? skipped and )?(\d+) failures?")
 SWIFT_TESTING_ISSUE = re.compile(r"^\W*(Test (?!run with\b).* recorded an issue .*)")
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 # Of a failure, in characters.
 TOLD_MAX = 400
+# Marks a test that needs input from whoever runs it, such as a seed or a file of another project.
+ON_REQUEST = "on request:"
 
 
 def swift(log: str) -> tuple:
@@ -67,11 +71,44 @@ def pytest_failures(report: str) -> list:
     return found
 
 
-if __name__ == "__main__":
-    kind, path, failures = sys.argv[1:]
+def swift_skips(log: str) -> list:
+    """The reason and the name of each skipped test."""
+    skips = (SWIFT_TESTING_SKIP.search(line) for line in COLOUR.sub("", log).splitlines())
+    return [(skip.group(2) or "no reason given", skip.group(1)) for skip in skips if skip]
+
+
+def pytest_skips(report: str) -> list:
+    """The reason and the file of each skipped test."""
+    return [
+        (skip.get("message"), (case.get("classname") or case.get("name")).partition(".")[0] + ".py")
+        for case in xml.etree.ElementTree.fromstring(report).iter("testcase") for skip in case.iter("skipped")
+    ]
+
+
+def by_reason(skips: list) -> list:
+    lines = []
+    for reason in dict(skips):
+        places = Counter(place for other, place in skips if other == reason)
+        lines += [reason, "    " + ", ".join(place if count == 1 else f"{place} ({count})" for place, count in places.items())]
+    return lines
+
+
+def main(kind: str, path: str, folder: str, *options: str) -> tuple:
     text = Path(path).read_text(errors="replace") if Path(path).exists() else ""
-    count, name = {"swift": (swift, swift_failures), "pytest": (pytest, pytest_failures)}[kind]
-    if text:
-        with open(failures, "a", encoding="utf-8") as file:
-            file.writelines(f"{line[:TOLD_MAX]}\n" for line in name(text))
-    print(*(count(text) if text else (0, 0, 0)))
+    if not text:
+        return 0, 0, 0
+    readers = {"swift": (swift, swift_failures, swift_skips), "pytest": (pytest, pytest_failures, pytest_skips)}[kind]
+    (passed, failed, skipped), failures, skips = (read(text) for read in readers)
+    forbidden = [skip for skip in skips if "--strict" in options and not skip[0].startswith(ON_REQUEST)]
+    lists = {
+        "failures": [line[:TOLD_MAX] for line in failures] + by_reason(forbidden),
+        "skips": by_reason([skip for skip in skips if skip not in forbidden]),
+    }
+    for name, lines in lists.items():
+        with open(Path(folder, name), "a", encoding="utf-8") as file:
+            file.writelines(f"{line}\n" for line in lines)
+    return passed, failed + len(forbidden), skipped - len(forbidden)
+
+
+if __name__ == "__main__":
+    print(*main(*sys.argv[1:]))

@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import hashlib
 import secrets
-import shutil
 import socket
 import ssl
 import subprocess
@@ -14,7 +13,7 @@ from harness.network import free_ports
 from support.certificates import Authority
 from support.databases import Login
 from support.node import new_value
-from support.programs import conda
+from support.programs import conda, system_program
 from support.waiting import wait_for
 
 SECONDS = 60
@@ -48,8 +47,7 @@ class Servers:
     def __init__(self, engine: str, folder: Path, authority: Authority) -> None:
         self.engine, self.folder, self.authority = engine, folder, authority
         # Debian's redis-server is a link to this program, in a package that starts a service.
-        program = shutil.which("redis-check-rdb") if engine == "redis" else conda("valkey-server=9.1") / "bin" / "valkey-server"
-        assert program, "redis-tools is missing: ./Tests/run --clients installs it"
+        program = system_program("redis-check-rdb", "redis-tools") if engine == "redis" else conda("valkey-server=9.1") / "bin" / "valkey-server"
         self.program = folder / f"{engine}-server"
         self.program.symlink_to(program)
         self.certificate, self.key = authority.issue(engine)

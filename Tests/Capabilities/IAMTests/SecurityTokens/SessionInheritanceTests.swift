@@ -43,6 +43,8 @@ struct SessionInheritanceTests {
             #expect(try await session.read("s").string("SecretString") == "value")
             let next = try await session.session("AssumeRole", Self.assume(second))
             #expect(try await next.read("s").status == (isRead ? 200 : 400))
+            let third = try await next.session("AssumeRole", Self.assume(first))
+            #expect(try await third.read("s").status == (isRead ? 200 : 400))
             // To inherit tags takes the same permission as to give them.
             let refused = try await session.ask("AssumeRole", Self.assume(untagged))
             #expect(refused.status == (isRead ? 403 : 200))

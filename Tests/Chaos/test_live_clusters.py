@@ -1,0 +1,52 @@
+"""Real clusters under faults, run by ./Cluster/chaos: every promise must hold."""
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+
+import pytest
+
+from support.marks import IS_LONG, LONG
+from support.node import REPOSITORY
+from support.release import previous
+
+SECONDS = int(os.environ.get("CONCLAVE_CHAOS_SECONDS") or (60 if IS_LONG else 30))
+
+pytestmark = pytest.mark.timeout(2 * SECONDS + 900)
+
+
+def chaos(*options: object) -> None:
+    command = [REPOSITORY / "Cluster/chaos", "--seconds", SECONDS, *options]
+    with subprocess.Popen([*map(str, command)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
+        try:
+            output, _ = run.communicate()
+        finally:
+            # SIGKILL would leave the run's namespaces and mounts behind.
+            run.terminate()
+    print(output)
+    assert run.returncode == 0, re.findall(r"(?:MUST NOT BE|VIOLATION|UNDECIDED|chaos:).*", output)
+
+
+@pytest.mark.about("secrets", "parameterstore", "watch")
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=LONG)])
+def test_the_history_is_linearizable_under_faults(seed: int) -> None:
+    chaos("--seed", seed)
+
+
+@LONG
+@pytest.mark.about("replicas")
+def test_two_regions() -> None:
+    chaos("--regions", 2, "--seconds", 25)
+
+
+@LONG
+@pytest.mark.about("audit")
+def test_destroyed_nodes() -> None:
+    chaos("--seed", 3, "--nemeses", "destroy,kill,partition,full-disk")
+
+
+@LONG
+@pytest.mark.parametrize("release", [(), ("--last",)], ids=["first release", "last release"])
+def test_nodes_of_an_earlier_release(release: tuple[str, ...]) -> None:
+    chaos("--previous", previous(*release), "--nemeses", "release,kill,partition,transfer,membership")

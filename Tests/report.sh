@@ -1,0 +1,70 @@
+# Counts the results of ./Tests/run, which sources this file, and prints its summary.
+# shellcheck shell=bash
+
+# count NAME STATUS PASSED FAILED SKIPPED: a runner that ended badly without a failed test, or that found no test, counts as one failure.
+count() {
+    local name="$1" status="$2" passed="$3" failed="$4" skipped="$5"
+    if ((failed == 0 && (status != 0 || passed + skipped == 0))); then
+        echo "$name ended with status $status" >>"$scratch/failures"
+        failed=1
+    fi
+    echo "$passed $failed $skipped" >>"$scratch/counts"
+    echo "$name: $passed passed, $failed failed, $skipped skipped"
+}
+
+# count_report NAME STATUS swift|pytest FILE
+count_report() {
+    local numbers strict=()
+    ((!is_all)) || strict=(--strict)
+    numbers="$(python3 "$root/Tests/Clients/support/tally.py" "$3" "$4" "$scratch" "${strict[@]}")" || numbers="0 0 0"
+    # shellcheck disable=SC2086 # three numbers
+    count "$1" "$2" $numbers
+}
+
+# count_command NAME COMMAND...: runs the command as one test.
+count_command() {
+    local status=0
+    "${@:2}" || status=$?
+    count "$1" "$status" "$((status == 0))" 0 0
+}
+
+# Prints the seconds that the machine's processors have worked, added up.
+busy_seconds() {
+    awk -v ticks="$(getconf CLK_TCK)" '$1 == "cpu" { printf "%.1f", ($2 + $3 + $4 + $7 + $8) / ticks }' /proc/stat
+}
+
+# step "PART..." TITLE COMMAND...: runs and times the command if one of these parts is chosen.
+steps=0
+step() {
+    # shellcheck disable=SC2086 # several words
+    is_chosen $1 || return 0
+    begin "$((++steps))" "$2"
+    local busy_before
+    busy_before="$(busy_seconds)"
+    "${@:3}"
+    printf '%s\t%s\t%s\t%s\n' "$(seconds_since "$step_started")" "$busy_before" "$(busy_seconds)" "$2" >>"$scratch/minutes"
+    end "done"
+}
+
+# Background work shows in the busy cores of the steps beside it. Its own step has only the time that was waited for it.
+show_minutes() {
+    awk -F '\t' -v cores="$(nproc)" '
+        function row(seconds, busy, title) { printf "%7.1f  %11.1f  %s\n", seconds / 60, busy / seconds, title }
+        BEGIN { print "minutes   busy cores  step" }
+        { seconds += $1; busy += $3 - $2 }
+        $1 >= 3 { row($1, $3 - $2, $4) }
+        END { if (seconds) row(seconds, busy, "in all, on " cores " cores") }' "$scratch/minutes"
+}
+
+# Repeats what was skipped and what failed, and exits.
+conclude() {
+    local passed failed skipped
+    touch "$scratch/counts"
+    read -r passed failed skipped < <(awk '{ a += $1; b += $2; c += $3 } END { print a + 0, b + 0, c + 0 }' "$scratch/counts")
+    show_minutes
+    ((skipped == 0)) || { echo "$skipped skipped:" && sed 's/^/    /' "$scratch/skips"; }
+    ((failed == 0)) || { echo "failed:" && sed 's/^/    /' "$scratch/failures"; }
+    ((passed + failed > 0)) || echo "No test ran."
+    echo "$passed passed, $failed failed"
+    exit $((failed > 0 || passed == 0))
+}

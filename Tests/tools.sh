@@ -1,0 +1,54 @@
+# Installs the optional tools of ./Tests/run, which sources this file. Where one cannot be installed, its tests skip and say how to get it.
+# Tests fetch programs from conda-forge and unpack Debian's servers themselves: see Clients/support/programs.py.
+# shellcheck shell=bash
+
+has_program() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null 2>&1; }
+has_file() { compgen -G "$1" >/dev/null; }
+
+# Prints the Debian packages that the chosen parts need and that are not installed.
+missing_tools() {
+    if is_chosen clients; then
+        has_file '/usr/lib/*/faketime/libfaketime.so.1' || echo faketime
+        has_program swtpm || echo swtpm
+        has_file '/usr/lib/*/ossl-modules/tpm2.so' || echo tpm2-openssl
+        has_file '/usr/lib/*/libtss2-tcti-swtpm.so.0' || echo libtss2-tcti-swtpm0
+    fi
+    if is_chosen clients console real deploy; then
+        # These packages have the servers' programs, but start no service.
+        has_program mariadbd || echo mariadb-server-core mariadb-client-core
+        has_program redis-check-rdb || echo redis-tools
+    fi
+    ! is_chosen console || has_program chromium-headless-shell || echo chromium-headless-shell fonts-dejavu-core
+    # Firefox's driver comes from conda-forge.
+    ! is_chosen real || ! is_about console || ! has_program micromamba || has_program firefox-esr || echo firefox-esr
+    ! is_chosen deploy || has_program skopeo || echo skopeo
+    if is_chosen deploy && [[ "$(uname -m)" == x86_64 ]]; then
+        has_program qemu-aarch64 || echo qemu-user
+        [[ -d /usr/lib/gcc-cross/aarch64-linux-gnu && -d /usr/aarch64-linux-gnu/include ]] || echo libc6-dev-arm64-cross libgcc-12-dev-arm64-cross
+    fi
+    # Only root can use the rest.
+    [[ "$(id -u)" == 0 ]] || return 0
+    ! is_chosen deploy || has_program debootstrap || echo debootstrap
+    ! is_chosen deploy || has_program systemd-nspawn || echo systemd-container
+    ! is_chosen real kubernetes || has_program iptables || echo iptables
+    ! is_chosen clients real kubernetes chaos || fault_packages
+}
+
+# PostgreSQL's package is told meanwhile to create no cluster, so that no server starts.
+install_postgresql() (
+    setting=/etc/postgresql-common/createcluster.d/conclave-tests.conf
+    install_packages postgresql-common
+    trap 'as_root rm -f "$setting"' EXIT
+    echo 'create_main_cluster = false' | as_root install -D -m 644 /dev/stdin "$setting" && install_packages postgresql
+)
+
+install_tools() {
+    local missing without="The tests that need these packages cannot run."
+    missing="$(missing_tools | sort -u)"
+    # shellcheck disable=SC2086 # several words
+    [[ -z "$missing" ]] || (install_packages $missing) || echo "$without"
+    if is_chosen clients console real deploy && ! has_file '/usr/lib/postgresql/*/bin/initdb' && ! has_program initdb; then
+        install_postgresql || echo "$without"
+    fi
+    ensure_venv tests --requirement "$requirements"
+}
