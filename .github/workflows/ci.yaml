@@ -1,4 +1,4 @@
-# Tests every change. A tag such as v0.9.0 also publishes a release: see docs/develop/release.md.
+# Runs the default tests for every change, and all tests each night. A tag such as v0.9.0 runs both and publishes a release: see docs/develop/release.md.
 name: CI
 
 on:
@@ -6,12 +6,15 @@ on:
     branches: [main]
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 defaults:
@@ -36,12 +39,10 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The lint compares with the first release.
+          # Earlier releases are built from their commits.
           fetch-depth: 0
           persist-credentials: false
-      - name: Trust the checkout, which belongs to another user
-        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # First, so that the tests run with the versions of libraries that the release has.
+      - uses: ./.github/prepare
       - name: Package
         if: github.ref_type == 'tag'
         env:
@@ -58,9 +59,40 @@ jobs:
           path: dist
           if-no-files-found: error
 
+  all:
+    if: github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    # That job fills the cache of earlier releases.
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - --lint --swift --simulation --mutants
+          - --clients -- --shard 1/2
+          - --clients -- --shard 2/2
+          - --cluster --console --chaos
+          - --real
+          - --deploy
+          - --kubernetes
+          - --fuzz
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: swift:6.3.1-bookworm
+      # containerd cannot put its overlay file systems on the container's own.
+      options: --privileged --init --volume /tmp --volume /var/tmp
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/prepare
+      - name: Test
+        run: ./Tests/run --all ${{ matrix.part }}
+
   publish:
     if: github.ref_type == 'tag'
-    needs: build
+    needs: [build, all]
     # It has skopeo, helm and gh.
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -1,0 +1,28 @@
+name: Prepare
+description: Prepares the container of a job for ./Tests/run.
+runs:
+  using: composite
+  steps:
+    - name: Trust the checkout, which belongs to another user
+      shell: bash
+      run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+    # Ubuntu forbids them by default, and a test starts the runner's sandbox as an ordinary user.
+    - name: Allow user namespaces
+      shell: bash
+      run: |
+        setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+        [[ ! -e "$setting" ]] || echo 0 >"$setting"
+    # The image has no package lists, which tests need to download programs.
+    - name: Update the package lists
+      shell: bash
+      run: apt-get update -q
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    - uses: actions/cache@v4
+      with:
+        path: .conclave/previous
+        key: releases-${{ runner.arch }}-${{ hashFiles('Cluster/previous') }}
+    - name: Build the earlier releases, for the tests of upgrades
+      shell: bash
+      run: ./Cluster/previous --build && ./Cluster/previous --last --build
