@@ -87,6 +87,7 @@ package final class PosixLogFile: LogFile {
     package func read(at offset: Int, byteCount: Int) throws(FileFault) -> [UInt8] {
         var fault: FileFault?
         let bytes = [UInt8](unsafeUninitializedCapacity: byteCount) { buffer, count in
+            Self.preferHugePages(for: buffer)
             while count < byteCount {
                 let read = pread(descriptor, buffer.baseAddress.map { $0 + count }, byteCount - count, offset + count)
                 if read < 0, errno == EINTR { continue }
@@ -99,6 +100,14 @@ package final class PosixLogFile: LogFile {
         }
         if let fault { throw fault }
         return bytes
+    }
+
+    /// Recovery reads whole segments, and with small pages spends most of that time on page faults.
+    private static func preferHugePages(for buffer: UnsafeMutableBufferPointer<UInt8>) {
+        // Above this size a buffer has its own mapping (mallopt(3)), so the advice ends with it.
+        guard buffer.count > 32 << 20, let base = buffer.baseAddress else { return }
+        let intoPage = Int(bitPattern: base) % sysconf(CInt(_SC_PAGESIZE))
+        madvise(base - intoPage, intoPage + buffer.count, MADV_HUGEPAGE)
     }
 
     package func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(FileFault) {
