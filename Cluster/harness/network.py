@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Iterable, Iterator, Optional, Protocol
 
-from .proxy import LinkProxies
+from .proxy import LinkProxies, inspectable_prefix
 from .system import HarnessError, run
 
 API_PORT, PEER_PORT, OPS_PORT = 8443, 8444, 8445
@@ -202,7 +202,7 @@ class LoopbackNetwork:
 
     def prefix(self, slot: int) -> list[str]:
         # libfaketime moves the environment of the first program that loads it, and Swift's runtime looks for the arguments beside it.
-        return ["env"]
+        return ["env", *inspectable_prefix()]
 
     def started(self, slot: int, pid: int) -> None:
         self._proxies.belongs(pid, slot)

@@ -7,8 +7,10 @@ the connection.
 from __future__ import annotations
 
 import asyncio
+import functools
 import os
 import random
+import subprocess
 import threading
 from pathlib import Path
 from typing import Coroutine, Iterable, Optional, TypeVar
@@ -18,6 +20,16 @@ T = TypeVar("T")
 CHUNK_BYTES = 64 * 1024
 # Of a slow link: how long each piece takes, and how many connections break at one.
 SLOW_SECONDS, BREAKS = 0.2, 0.02
+# The caller's slot if the nodes hide their sockets. It matches every cut, so that no partition is without effect.
+ANY_NODE = -1
+
+
+@functools.cache
+def inspectable_prefix() -> list[str]:
+    """The start of a command that runs a node so that we can list its sockets; empty for root, and where that is impossible.
+    A node hides them from everybody but root and the owner of its user namespace."""
+    prefix = ["unshare", "--map-root-user"]
+    return prefix if os.geteuid() != 0 and subprocess.run([*prefix, "true"], capture_output=True).returncode == 0 else []
 
 
 class LinkProxies:
@@ -116,7 +128,7 @@ class LinkProxies:
         """Returns when the link lets something through."""
         if link in self._slow:
             await asyncio.sleep(SLOW_SECONDS)
-        while link in self._cut:
+        while any(link[0] in (source, ANY_NODE) and link[1] in (target, ANY_NODE) for source, target in self._cut):
             await self._changed.wait()
 
     def _caller(self, port: int, dialled: int) -> Optional[int]:
@@ -125,10 +137,14 @@ class LinkProxies:
         inode = socket_inode(port, dialled) or socket_inode(port, dialled)
         if inode is None:
             return None
+        unknown = None
         for pid, slot in list(self._slots.items()):
-            if owns(pid, inode):
-                return slot
-        return None
+            try:
+                if owns(pid, inode):
+                    return slot
+            except PermissionError:
+                unknown = ANY_NODE
+        return unknown
 
 
 def socket_inode(port: int, dialled: int) -> Optional[str]:
@@ -144,7 +160,7 @@ def socket_inode(port: int, dialled: int) -> Optional[str]:
 def owns(pid: int, inode: str) -> bool:
     try:
         descriptors = os.listdir(f"/proc/{pid}/fd")
-    except OSError:
+    except (FileNotFoundError, ProcessLookupError):
         return False
     for descriptor in descriptors:
         try:

@@ -8,6 +8,7 @@ import sys
 import time
 from contextlib import ExitStack, contextmanager
 from typing import Iterator
+from unittest.mock import Mock
 
 import pytest
 
@@ -54,7 +55,10 @@ def free_port() -> int:
 
 
 @pytest.mark.parametrize("cut", [(1, 2), (2, 1)])
-def test_a_proxy_holds_back_one_direction_and_delivers_it_when_healed(cut: tuple[int, int]) -> None:
+@pytest.mark.parametrize("hides_sockets", [False, True])
+def test_a_proxy_holds_back_one_direction_and_delivers_it_when_healed(cut: tuple[int, int], hides_sockets: bool, monkeypatch) -> None:
+    if hides_sockets:
+        monkeypatch.setattr("harness.proxy.owns", Mock(side_effect=PermissionError))
     proxies = LinkProxies()
     port = free_port()
     with ExitStack() as stack:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from harness.network import free_ports
-from harness.proxy import LinkProxies
+from harness.proxy import LinkProxies, inspectable_prefix
 from support.findings import WATCHED
 from support.node import Node, new_name
 from support.operator import conclave
@@ -43,7 +43,7 @@ class Regions:
         return node
 
     def start(self, node: Node) -> None:
-        node.start(same_port=True, wait=False)
+        node.start(same_port=True, wait=False, through=inspectable_prefix())
         # Before it dials: whose a connection is, is told when it is made.
         self.proxies.belongs(node.pid, self.nodes.index(node) + 1)
         node.wait_until_serving()
