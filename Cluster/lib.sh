@@ -126,6 +126,13 @@ ensure_packages() {
     packages_result="installed ${wanted[*]}"
 }
 
+# repair_aws_script: pip writes Python's path into the #! line of the AWS CLI, where it cannot have a space. The new second line starts
+# Python in sh, and is a string in Python.
+repair_aws_script() {
+    # shellcheck disable=SC2016 # the script expands it
+    [[ ! -e "$venv/bin/aws" ]] || sed -i '1s|^#!.*python.*|#!/bin/sh\n"""exec" "${0%/*}/python" "$0" "$@" #"""|' "$venv/bin/aws"
+}
+
 # ensure_venv SET PACKAGE...: a virtual environment with these packages, at the versions that
 # requirements.txt pins. Sets `venv_result`. Nothing is asked of the index when the set is already there.
 # shellcheck disable=SC2034 # read by the scripts that source this
@@ -143,6 +150,7 @@ ensure_venv() {
         || fail "python3 -m venv does not work here: install Debian's python3-venv."
     "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --constraint "$requirements" "$@" \
         || fail "pip could not install: $*."
+    [[ "$venv" != *[[:space:]]* ]] || repair_aws_script
     touch "$stamp"
     venv_result="installed $*"
 }
@@ -153,7 +161,7 @@ ensure_venv() {
 # shellcheck disable=SC2034 # read by the scripts that source this
 release_build=(swift build -c release --static-swift-stdlib -debug-info-format none -Xcc "-ffile-prefix-map=$root=.")
 
-# show_build_progress: reduces SwiftPM's output to one line, which a terminal shows anew for each module. Prints nothing into a file or pipe.
+# show_build_progress: reduces SwiftPM's output to one line, which a terminal redraws for each module. Prints nothing into a file or pipe.
 show_build_progress() {
     local line started=$SECONDS
     while read -r line; do
@@ -170,7 +178,7 @@ build_release() {
     [[ -z "${CONCLAVE_BINARY:-}" ]] || return 0
     need_swift
     mkdir -p "$root/.build"
-    [[ -x "$binary" ]] || echo "      The first build takes 7 to 10 minutes on two cores. The compiler writes to $log"
+    [[ -x "$binary" ]] || echo "      The first build takes about ten minutes on two cores. The compiler writes to $log"
     (cd "$root" && CONCLAVE_PRODUCTS_ONLY=1 exec "${release_build[@]}") 2>&1 | tee "$log" | show_build_progress && return
     grep -m 20 'error:' "$log" >&2 || tail -n 20 "$log" >&2
     echo "The build failed. Its whole output is in $log" >&2
