@@ -35,8 +35,8 @@ let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .rele
 /// Targets that only parse commands, wait and print. Without the optimizer they compile in a fraction of the time.
 let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
-/// Targets that the simulator and the checkers spend their time in. Their debug build is optimized, and keeps its assertions.
-let simulated: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+/// Targets in which tests and the simulator spend most of their time. Their debug build is optimized, and keeps its assertions.
+let optimizedInDebug: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
 
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
@@ -103,13 +103,13 @@ let package = Package(
             .systemLibrary(name: "CZstd", providers: [.apt(["libzstd-dev"])]),
             module("Threads", on: ["CLinux"]),
             module("Files"),
-            module("ByteCodec", spans + simulated),
+            module("ByteCodec", spans + optimizedInDebug),
             module("Telemetry"),
             module("LMDB", on: ["CLMDB", "Threads"], spans),
-            module("Encodings", on: ["ByteCodec"], spans),
-            module("Crypto", on: ["COpenSSL", "Encodings"], spans),
+            module("Encodings", on: ["ByteCodec"], spans + optimizedInDebug),
+            module("Crypto", on: ["COpenSSL", "Encodings"], spans + optimizedInDebug),
             module("TLS", on: ["Crypto", nioTLS], spans),
-            module("JSON", on: ["Crypto", nioCore]),
+            module("JSON", on: ["Crypto", nioCore], optimizedInDebug),
             module("HTTPServer", on: ["TLS", logging]),
             module("CommandLine", on: ["CYAML", "Crypto", "Files", "Telemetry", argumentParser, logging, nioCore], small),
             module("Processes", on: ["CLinux", "CommandLine", "JSON"], small),
@@ -117,9 +117,9 @@ let package = Package(
 
         // How nodes agree.
         folder("Sources/Engine", [
-            module("Raft", plantedFaults + simulated),
-            module("WriteAheadLog", on: ["ByteCodec", "CChecksum", "Raft", "Telemetry", "Threads"], plantedFaults + simulated),
-            module("Requests", on: ["Raft"], plantedFaults + simulated),
+            module("Raft", plantedFaults + optimizedInDebug),
+            module("WriteAheadLog", on: ["ByteCodec", "CChecksum", "Raft", "Telemetry", "Threads"], plantedFaults + optimizedInDebug),
+            module("Requests", on: ["Raft"], plantedFaults + optimizedInDebug),
         ]),
 
         // Keys, and the audit trail's records and files.
@@ -187,10 +187,10 @@ let package = Package(
             module("SeededRandom"),
             module("MemoryLog", on: ["State"]),
             module("IdentityProvider", on: ["Access"]),
-            module("SimulatedDisk", on: ["WriteAheadLog"], simulated),
-            module("Linearizability", simulated),
-            module("Exploration", on: ["Raft"], plantedFaults + simulated),
-            module("Simulation", on: ["Linearizability", "Requests", "SeededRandom", "SimulatedDisk"], plantedFaults + simulated),
+            module("SimulatedDisk", on: ["WriteAheadLog"], optimizedInDebug),
+            module("Linearizability", optimizedInDebug),
+            module("Exploration", on: ["Raft"], plantedFaults + optimizedInDebug),
+            module("Simulation", on: ["Linearizability", "Requests", "SeededRandom", "SimulatedDisk"], plantedFaults + optimizedInDebug),
             program("conclave-sim", on: ["Simulation", argumentParser], plantedFaults),
             program("conclave-check", on: ["Linearizability", argumentParser]),
             program("conclave-bench", on: ["Replicas"], path: "Benchmarks/Consensus"),

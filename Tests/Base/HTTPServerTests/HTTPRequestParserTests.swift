@@ -35,7 +35,7 @@ import Testing
         #expect(ParseOutcome(bytes) { 1 } == ParseOutcome.whole(bytes))
     }
 
-    @Test(arguments: 0..<200 as Range<UInt64>)
+    @Test(arguments: sampled(0..<200))
     func `any splitting gives what the whole gives`(seed: UInt64) {
         var generator = SplitMix(seed: seed)
         let bytes = Array((Self.corpus.shuffled(using: &generator).prefix(6).joined()).utf8)
@@ -43,7 +43,7 @@ import Testing
         #expect(ParseOutcome(bytes) { Int.random(in: 1...longest, using: &generator) } == ParseOutcome.whole(bytes))
     }
 
-    @Test(arguments: 0..<300 as Range<UInt64>)
+    @Test(arguments: sampled(0..<300))
     func `mutated requests never trap, and splitting them changes nothing`(seed: UInt64) {
         var generator = SplitMix(seed: seed)
         var bytes = Array((Self.corpus.shuffled(using: &generator).prefix(3).joined()).utf8)
@@ -60,7 +60,7 @@ import Testing
         #expect(ParseOutcome(bytes) { Int.random(in: 1...100, using: &generator) } == whole)
     }
 
-    @Test(arguments: 0..<200 as Range<UInt64>)
+    @Test(arguments: sampled(0..<200))
     func `random bytes never trap and are never a request`(seed: UInt64) {
         var generator = SplitMix(seed: seed)
         let bytes = (0..<Int.random(in: 1...20_000, using: &generator)).map { _ in UInt8.random(in: 0...255, using: &generator) }

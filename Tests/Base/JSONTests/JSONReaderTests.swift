@@ -128,7 +128,7 @@ import Testing
         #expect(MemoryLayout<JSONMember>.stride <= 48 && MemoryLayout<JSONValue>.stride <= 24)
     }
 
-    @Test(arguments: 0..<300 as Range<UInt64>)
+    @Test(arguments: sampled(0..<300))
     func `damaged texts never trap`(seed: UInt64) {
         var generator = SplitMix(seed: seed)
         var bytes = Array(rendered(randomValue(&generator, depth: 4)).utf8)
@@ -143,7 +143,7 @@ import Testing
         if let value = try? Self.read(bytes, secretMembers: ["s"]), case .array(let elements) = value { #expect(elements.count <= bytes.count) }
     }
 
-    @Test(arguments: 0..<200 as Range<UInt64>)
+    @Test(arguments: sampled(0..<200))
     func `what is written is read back the same`(seed: UInt64) throws {
         var generator = SplitMix(seed: seed)
         let text = rendered(randomValue(&generator, depth: 5))

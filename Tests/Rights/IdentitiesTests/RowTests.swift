@@ -1,3 +1,4 @@
+import SeededRandom
 import Testing
 
 @testable import Identities
@@ -53,7 +54,7 @@ struct RowTests {
         #expect(iam.users.count == 0)
     }
 
-    @Test("whatever happens, rows hold it all, and the indexes agree", arguments: 1...8) func randomChanges(_ seed: UInt64) throws {
+    @Test("whatever happens, rows hold it all, and the indexes agree", arguments: sampled(1...8)) func randomChanges(_ seed: UInt64) throws {
         var changes = RandomChanges(seed: seed)
         var (store, follower) = (RowStore(), Example.empty)
         for step in 1...600 {

@@ -48,20 +48,20 @@ struct PromotionTests {
         #expect(try winner.replication("s")?.replicas.map(\.status) == [.inSync, .inSync])
     }
 
-    @Test("the third follows by itself", arguments: 1...6 as ClosedRange<UInt64>)
+    @Test("the third follows by itself", arguments: sampled(1...6))
     func one(seed: UInt64) throws {
         try promote(b, from: a)
         try expectAllFollow(b, seed: seed)
     }
 
-    @Test("of two that were promoted at once, one is left", arguments: 1...12 as ClosedRange<UInt64>)
+    @Test("of two that were promoted at once, one is left", arguments: sampled(1...12))
     func tie(seed: UInt64) throws {
         try promote(b, from: a)
         try promote(c, from: a)
         try expectAllFollow(c, seed: seed)
     }
 
-    @Test("a second promotion stands above the first", arguments: 1...12 as ClosedRange<UInt64>)
+    @Test("a second promotion stands above the first", arguments: sampled(1...12))
     func second(seed: UInt64) throws {
         try promote(c, from: a)
         try TestDelivery.all(from: c, to: b)

@@ -155,7 +155,7 @@ private struct Story {
 
 @Suite("Replicas under faults")
 struct ReplicationFaultTests {
-    @Test("end as their primaries, and show nothing that these never were", arguments: 1...8 as ClosedRange<UInt64>)
+    @Test("end as their primaries, and show nothing that these never were", arguments: sampled(1...8))
     func story(seed: UInt64) throws {
         var story = try Story(seed: seed)
         for _ in 0..<300 { try story.step() }

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Lists", .timeLimit(.minutes(5)))
 struct ListTests {
-    @Test("pages of every order, direction and filter are the slices of a sorted array", arguments: [1, 2, 3] as [UInt64])
+    @Test("pages of every order, direction and filter are the slices of a sorted array", arguments: sampled(1...3))
     func againstModel(seed: UInt64) throws {
         var generator = SplitMix(seed: seed)
         let fixture = try StoreFixture()

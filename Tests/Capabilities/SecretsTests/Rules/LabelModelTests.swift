@@ -51,7 +51,7 @@ private struct LabelModel {
 
 @Suite("Labels against an independent model")
 struct LabelModelTests {
-    @Test("random writes and moves give what the model says", arguments: 1...8 as ClosedRange<UInt64>, StoreFixture.layouts)
+    @Test("random writes and moves give what the model says", arguments: sampled(1...8), StoreFixture.layouts)
     func againstModel(seed: UInt64, layout: FeatureLevel) throws {
         var generator = SplitMix(seed: seed)
         let fixture = try StoreFixture(layout: layout)

@@ -1,6 +1,7 @@
 import ByteCodec
 import Keyring
 import LMDB
+import SeededRandom
 import Testing
 
 @testable import Secrets
@@ -40,7 +41,7 @@ struct LayoutTests {
         try fixture.store.environment.write { txn in try fixture.store.raise(to: .v0_3, in: &txn) }
     }
 
-    @Test("nothing is lost or changed, whatever was done before", arguments: 1...4 as ClosedRange<UInt64>)
+    @Test("nothing is lost or changed, whatever was done before", arguments: sampled(1...4))
     func migration(seed: UInt64) throws {
         var generator = CommandGenerator(seed: seed, keyTerm: keyring.currentTerm)
         let fixture = try StoreFixture(keyring: keyring, layout: .v0_2)
@@ -56,7 +57,7 @@ struct LayoutTests {
         }
     }
 
-    @Test("a secret is written in between as before and after", arguments: 1...4 as ClosedRange<UInt64>)
+    @Test("a secret is written in between as before and after", arguments: sampled(1...4))
     func writesMeanwhile(seed: UInt64) throws {
         var generator = CommandGenerator(seed: seed, keyTerm: keyring.currentTerm)
         let mutations = (0..<1_200).map { _ in generator.mutation() }

@@ -1,9 +1,10 @@
 import Raft
+import SeededRandom
 import Testing
 
 /// Seeded clusters under faults. `RAFT_SEEDS=from..to` runs others than the default ones.
 struct RandomClusterTests {
-    static let seeds: Range<UInt64> = seedRange() ?? 0..<150
+    static let seeds: [UInt64] = seedRange().map { Array($0) } ?? sampled(0..<150)
 
     @Test("promises hold and the cluster recovers", arguments: [0, 1, 2, 3])
     func promisesHold(part: UInt64) throws {

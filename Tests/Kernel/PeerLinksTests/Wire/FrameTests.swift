@@ -39,7 +39,7 @@ struct FrameTests {
     @Test("random frames of every kind come back as they were, and are not longer than was reserved", arguments: FrameKind.allCases)
     func roundTrip(kind: FrameKind) {
         var random = SplitMix(seed: UInt64(kind.rawValue))
-        for _ in 0..<300 {
+        for _ in sampled(0..<300) {
             let frame = random.frame(kind)
             let bytes = frame.bytes
             #expect(frame.kind == kind && bytes.count <= frame.byteCountMax)
@@ -69,7 +69,7 @@ struct FrameTests {
         }
     }
 
-    @Test("mutated frames and garbage never trap, and what decodes is canonical", arguments: 1...10)
+    @Test("mutated frames and garbage never trap, and what decodes is canonical", arguments: 1...(isLongRun ? 10 : 1) as ClosedRange<UInt64>)
     func mutations(seed: UInt64) {
         var random = SplitMix(seed: seed)
         var decoded = 0
@@ -132,7 +132,7 @@ struct FrameTests {
 
 @Suite("Frames out of a stream")
 struct FrameSplitterTests {
-    @Test("frames come out whole, whatever the pieces", arguments: 1...20)
+    @Test("frames come out whole, whatever the pieces", arguments: sampled(1...20))
     func pieces(seed: UInt64) throws {
         var random = SplitMix(seed: seed)
         let frames = (0..<40).map { _ in random.frame(FrameKind.allCases[random.below(FrameKind.allCases.count)]) }

@@ -105,7 +105,7 @@ struct CodecTests {
         #expect(try Outcome(decoding: Self.outcomes[index].encode().span.bytes) == Self.outcomes[index])
     }
 
-    @Test("generated mutations come back as they were", arguments: 1...3 as ClosedRange<UInt64>)
+    @Test("generated mutations come back as they were", arguments: sampled(1...3))
     func generated(seed: UInt64) throws {
         var generator = CommandGenerator(seed: seed, keyTerm: 1)
         for _ in 0..<500 {
@@ -330,7 +330,7 @@ struct CodecTests {
         #expect(throws: DecodingFailure.trailingBytes) { try Mutation(decoding: (bytes + [0]).span.bytes) }
     }
 
-    @Test("altered and random bytes are refused or decode to something that encodes to them; none trap", arguments: 1...4 as ClosedRange<UInt64>)
+    @Test("altered and random bytes are refused or decode to something that encodes to them; none trap", arguments: sampled(1...4))
     func fuzz(seed: UInt64) {
         var generator = SplitMix(seed: seed)
         for round in 0..<4_000 {
@@ -359,7 +359,7 @@ struct CodecTests {
         }
     }
 
-    @Test("the selective decoder finds what the whole one finds", arguments: 1...3 as ClosedRange<UInt64>)
+    @Test("the selective decoder finds what the whole one finds", arguments: sampled(1...3))
     func selection(seed: UInt64) throws {
         var generator = CommandGenerator(seed: seed, keyTerm: 1)
         let fixture = try StoreFixture()

@@ -2,6 +2,7 @@ import Files
 import Foundation
 import Keyring
 import LMDB
+import SeededRandom
 import Synchronization
 import Testing
 import Threads
@@ -103,7 +104,7 @@ struct SnapshotInstallTests {
         #expect(try target.dump() == source.dump())
     }
 
-    @Test("readers see one state or the other, never a mixture", arguments: 1...3 as ClosedRange<UInt64>)
+    @Test("readers see one state or the other, never a mixture", arguments: sampled(1...3))
     func concurrentReaders(seed: UInt64) throws {
         let first = try StoreFixture.rich(keyring: keyring, seed: seed)
         let second = try StoreFixture.rich(keyring: keyring, seed: seed + 10, mutations: 200)

@@ -3,6 +3,7 @@ import Foundation
 import Keyring
 import LMDB
 import Requests
+import SeededRandom
 import Testing
 
 @testable import Crypto
@@ -80,7 +81,7 @@ struct SnapshotRoundTripTests {
         #expect(summary.head.attachment == [1])
     }
 
-    @Test("two nodes at the same entry write the same plaintext, cut at the same places, under other keys", arguments: 1...3 as ClosedRange<UInt64>)
+    @Test("two nodes at the same entry write the same plaintext, cut at the same places, under other keys", arguments: sampled(1...3))
     func determinism(seed: UInt64) throws {
         let first = try StoreFixture.rich(keyring: keyring, layout: .v0_1, seed: seed, largeValues: 9)
         let second = try StoreFixture(keyring: keyring, layout: .v0_1)

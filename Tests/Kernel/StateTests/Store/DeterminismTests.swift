@@ -21,7 +21,7 @@ struct DeterminismTests {
         return (0..<count).map { _ in generator.mutation() }
     }
 
-    @Test("however they are cut into transactions, and when each goes through its encoding", arguments: 1...6 as ClosedRange<UInt64>, StoreFixture.layouts)
+    @Test("however they are cut into transactions, and when each goes through its encoding", arguments: sampled(1...6), StoreFixture.layouts)
     func transactions(seed: UInt64, layout: FeatureLevel) throws {
         let mutations = mutations(seed: seed)
         let whole = try StoreFixture(keyring: keyring, layout: layout)
@@ -62,7 +62,7 @@ struct DeterminismTests {
         #expect(try whole.rowCount("values") == 100)
     }
 
-    @Test("when transactions are lost and replayed from the last commit", arguments: 1...6 as ClosedRange<UInt64>, StoreFixture.layouts)
+    @Test("when transactions are lost and replayed from the last commit", arguments: sampled(1...6), StoreFixture.layouts)
     func crashes(seed: UInt64, layout: FeatureLevel) throws {
         struct Crash: Error {}
         let mutations = mutations(seed: seed)
@@ -126,7 +126,7 @@ struct DeterminismTests {
         #expect(try hash(ciphertext: [1], at: 1) != hash(ciphertext: [1], at: 2))
     }
 
-    @Test("what hangs together in the tables does so after any sequence", arguments: 10...14 as ClosedRange<UInt64>, StoreFixture.layouts)
+    @Test("what hangs together in the tables does so after any sequence", arguments: sampled(10...14), StoreFixture.layouts)
     func consistency(seed: UInt64, layout: FeatureLevel) throws {
         let fixture = try StoreFixture(keyring: keyring, layout: layout)
         try fixture.apply(mutations(seed: seed))

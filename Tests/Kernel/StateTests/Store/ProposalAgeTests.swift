@@ -64,7 +64,7 @@ struct ProposalAgeTests {
     }
 
     /// Each repetition would create a secret of another name, so that an execution shows whatever the rules of the domain say.
-    @Test("random repetitions at random distances", arguments: 1...8 as ClosedRange<UInt64>)
+    @Test("random repetitions at random distances", arguments: sampled(1...8))
     func atMostOnce(seed: UInt64) throws {
         var generator = SplitMix(seed: seed)
         #expect(try apply(mutation(basis: 0, .createSecret(CreateSecret(secret: .of("s")))), at: 1) == .secret(SecretReference.of("s").arn))

@@ -59,7 +59,7 @@ struct MetamorphicTests {
         return changed
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...2))
     func `a denial more allows nothing`(seed: UInt64) throws {
         try forManyCases(seed) { random, one, decision in
             let changed = try add(random.part(isAllow: false), to: one, &random).decide()
@@ -67,7 +67,7 @@ struct MetamorphicTests {
         }
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...2))
     func `an allowance more denies nothing`(seed: UInt64) throws {
         try forManyCases(seed) { random, one, decision in
             let changed = try add(random.part(isAllow: true), to: one, &random).decide()
@@ -75,7 +75,7 @@ struct MetamorphicTests {
         }
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...2))
     func `the order of statements does not count`(seed: UInt64) throws {
         try forManyCases(seed) { random, one, decision in
             var changed = one
@@ -88,7 +88,7 @@ struct MetamorphicTests {
         }
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...2))
     func `the case of actions and condition keys does not count`(seed: UInt64) throws {
         try forManyCases(seed) { _, one, decision in
             let (upper, lower) = (try one.decide { $0.uppercased() }, try one.decide { $0.lowercased() })
@@ -96,7 +96,7 @@ struct MetamorphicTests {
         }
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...2))
     func `a session policy that allows everything changes nothing`(seed: UInt64) throws {
         try forManyCases(seed) { random, one, _ in
             var (without, with) = (one, one)
@@ -110,7 +110,7 @@ struct MetamorphicTests {
     }
 
     /// The index of a set only leaves out what has no say, and an explanation tells what decided.
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...2))
     func `an explanation agrees with the decision`(seed: UInt64) throws {
         var random = RandomScenes(generator: SplitMix(seed: seed))
         for _ in 0..<100 {

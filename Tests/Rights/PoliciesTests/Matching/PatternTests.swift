@@ -40,7 +40,7 @@ struct PatternTests {
         }
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...4))
     func `a plain recursive matcher agrees about variables, too`(seed: UInt64) {
         var generator = SplitMix(seed: seed)
         let context = context(Self.values.mapValues { .text($0) })

@@ -33,7 +33,7 @@ struct WildcardTests {
         return isCovered && isReference(symbol == "*" ? pattern : rest, text.dropFirst())
     }
 
-    @Test(arguments: 1...5 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...5))
     func `a plain recursive matcher agrees`(seed: UInt64) {
         var generator = SplitMix(seed: seed)
         var matchCount = 0

@@ -40,7 +40,7 @@ struct HostileDocumentTests {
         return String(characters)
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: sampled(1...4))
     func `every document and every request has an answer`(seed: UInt64) throws {
         var generator = SplitMix(seed: seed)
         var readCount = 0
