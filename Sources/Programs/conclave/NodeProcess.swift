@@ -39,7 +39,8 @@ struct NodeProcess {
         directory = DataDirectory(path: settings.dataDirectory)
         let level = settings.logLevel
         logger = Logger(label: "conclave") { _ in JSONLogHandler(logLevel: level) }
-        findings = FindingBoard(logger: logger, graceMax: settings.takesShortSchedules ? .seconds(3) : nil)
+        // Five seconds still outlast one failed check of the snapshot directory.
+        findings = FindingBoard(logger: logger, graceMax: settings.takesShortSchedules ? .seconds(5) : nil)
     }
 
     /// Opens the data, serves until a signal asks for the stop, and closes the data.
