@@ -1,4 +1,4 @@
-"""Checks the table of promises in docs/develop/testing.md: it is complete, and the default run has every test that it names."""
+"""Checks the table of promises in docs/develop/testing.md: each emergency and capability has a row, and the default run has each test."""
 
 from __future__ import annotations
 

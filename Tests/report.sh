@@ -16,7 +16,7 @@ count() {
 count_report() {
     local numbers strict=()
     ((!is_all)) || strict=(--strict)
-    numbers="$(python3 "$root/Tests/Clients/support/tally.py" "$3" "$4" "$scratch" "${strict[@]}")" || numbers="0 0 0"
+    numbers="$(python3 -I "$root/Tests/Clients/support/tally.py" "$3" "$4" "$scratch" "${strict[@]}")" || numbers="0 0 0"
     # shellcheck disable=SC2086 # three numbers
     count "$1" "$2" $numbers
 }

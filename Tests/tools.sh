@@ -43,10 +43,14 @@ install_postgresql() (
 )
 
 install_tools() {
-    local missing without="The tests that need these packages cannot run."
+    local missing package without="The tests that need a missing package cannot run."
     missing="$(missing_tools | sort -u)"
     # shellcheck disable=SC2086 # several words
-    [[ -z "$missing" ]] || (install_packages $missing) || echo "$without"
+    if [[ -n "$missing" ]] && ! (install_packages $missing); then
+        # One package that this system lacks must not cost the others.
+        ! as_root true 2>/dev/null || for package in $missing; do (install_packages "$package") || true; done
+        echo "$without"
+    fi
     if is_chosen clients console real deploy && ! has_file '/usr/lib/postgresql/*/bin/initdb' && ! has_program initdb; then
         install_postgresql || echo "$without"
     fi

@@ -16,9 +16,6 @@ runs:
     - name: Update the package lists
       shell: bash
       run: apt-get update -q
-    - uses: mamba-org/setup-micromamba@v2
-      with:
-        init-shell: none
     - uses: actions/cache@v4
       with:
         path: .conclave/previous

@@ -50,19 +50,21 @@ jobs:
         run: |
           ./Deploy/build
           test -e "dist/conclave-${GITHUB_REF_NAME#v}.tgz" || { echo "the tag $GITHUB_REF_NAME is not the program's version" >&2; exit 1; }
-      - name: Test
-        run: ./Tests/run
       - uses: actions/upload-artifact@v4
         if: github.ref_type == 'tag'
         with:
           name: ${{ matrix.architecture }}
           path: dist
           if-no-files-found: error
+      # After the upload, so that no third party's action runs before the packages are made.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Test
+        run: ./Tests/run
 
   all:
     if: github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    # That job fills the cache of earlier releases.
-    needs: build
     strategy:
       fail-fast: false
       matrix:
@@ -87,6 +89,9 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/prepare
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: Test
         run: ./Tests/run --all ${{ matrix.part }}
 

@@ -20,6 +20,7 @@ class NodeGroup(ABC, Generic[N]):
     """Queries the nodes of one cluster. Subclasses create the nodes."""
 
     program: Program
+    health_timeout: float = HEALTH_SECONDS
 
     @abstractmethod
     def all_nodes(self) -> Collection[N]:
@@ -61,5 +62,5 @@ class NodeGroup(ABC, Generic[N]):
         status = self.status()
         return status is not None and status.health == "healthy" and [member.voter for member in status.members] == [True] * len(self.all_nodes())
 
-    def wait_until_healthy(self, seconds: float = HEALTH_SECONDS) -> None:
-        wait_for(self.is_healthy, seconds, "every node to serve and vote", every=0.1)
+    def wait_until_healthy(self, seconds: float | None = None) -> None:
+        wait_for(self.is_healthy, seconds or self.health_timeout, "every node to serve and vote", every=0.1)

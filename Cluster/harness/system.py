@@ -44,7 +44,7 @@ def run(argv: Sequence[str], *, text: str = "", seconds: float = 30, environment
 
 
 def wait_for(condition: Callable[[], T], seconds: float, what: str, *, every: float = POLL_SECONDS) -> T:
-    """The first true value of `condition`. `every`: longer for a condition that costs.
+    """The first true value of `condition`. `every`: longer for an expensive check.
 
     :raises NotInTime: with `what` after the deadline."""
     deadline = time.monotonic() + seconds

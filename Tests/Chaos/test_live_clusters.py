@@ -31,7 +31,7 @@ def chaos(*options: object) -> None:
 @pytest.mark.about("secrets", "parameterstore", "watch")
 @pytest.mark.parametrize("seed", [1, pytest.param(2, marks=LONG)])
 def test_the_history_is_linearizable_under_faults(seed: int) -> None:
-    chaos("--seed", seed)
+    chaos("--seed", seed, "--rate", 240 if IS_LONG else 120)
 
 
 @LONG

@@ -4,6 +4,7 @@ With --cluster the tests of the API meet three nodes in place of the one, and no
 """
 from __future__ import annotations
 
+import fcntl
 import itertools
 import os
 from pathlib import Path
@@ -14,6 +15,7 @@ import pytest
 from support.cluster import Cluster, Crashes
 from support.marks import IS_LONG
 from support.node import MARKER, Node, new_name, new_token, new_value
+from support.programs import programs_folder
 
 # What holds whichever node answers. The other files are about one process: its sockets, its files, its stops.
 API = {f"test_{part}.py" for part in ("batch", "delete_restore", "labels")}
@@ -76,6 +78,14 @@ def make_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[...
     yield make
     for one in made:
         one.end()
+
+
+@pytest.fixture
+def dev_ports() -> Iterator[None]:
+    """Lets one test at a time run `conclave dev`, which takes the lowest free ports: also those of another test's stopped node."""
+    with open(programs_folder() / "dev-ports.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 @pytest.fixture

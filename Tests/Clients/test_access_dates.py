@@ -4,6 +4,7 @@ from __future__ import annotations
 import pytest
 
 from support.cluster import Cluster
+from support.marks import LONG
 from support.node import new_name
 
 pytestmark = pytest.mark.about("secrets")
@@ -15,6 +16,7 @@ SHOWN = [
 ]
 
 
+@LONG
 def test_a_date_that_one_node_has_shown_is_shown_by_every_node(tmp_path):
     cluster = Cluster(tmp_path)
     try:

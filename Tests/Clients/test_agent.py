@@ -468,6 +468,7 @@ def test_a_node_takes_the_empty_token_of_a_users_key_as_none(start, node: Node, 
         assert connection.exchange(f"GET {request.url.removeprefix(node.endpoint)} HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode()).status == 200
 
 
+@LONG
 def test_a_node_gives_the_agent_a_role(start, node: Node, secret, value):
     """The user may do nothing but take on the role, which may read one secret."""
     iam = boto3.client(

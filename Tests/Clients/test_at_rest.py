@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import LISTS_OPEN_FILES
 from support.node import MARKER, Node, executable, new_token, plain_environment
 from support.waiting import wait_for
 
@@ -194,6 +195,7 @@ def test_the_secret_access_key_is_in_no_file_and_no_listing(own_node):
             assert form not in content, f"the secret access key is in {path}"
 
 
+@LISTS_OPEN_FILES
 def test_the_process_keeps_its_files_in_its_own_folder(filled):
     """No temporary file elsewhere, and none that was deleted while open."""
     node, _ = filled

@@ -89,6 +89,7 @@ def test_each_change_is_found_at_its_record(audited):
     assert first_bad(audited) == [1] and run(audited, "audit", "verify").returncode == 1
 
 
+@LONG
 def test_a_file_that_is_missing_between_two_others_is_called_so(audited):
     for _ in range(2):
         call(audited.start(), 3)

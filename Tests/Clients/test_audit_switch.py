@@ -70,6 +70,7 @@ def paused(*nodes):
             node.process.send_signal(signal.SIGCONT)
 
 
+@LONG
 def test_the_first_call_of_each_node_is_on_record(cluster):
     # A node that starts is asked for one password.
     assert sorted(record["conclave"]["node"] for record in records(cluster.nodes[0], "--action", "GetRandomPassword")) == [1, 2, 3]

@@ -134,6 +134,7 @@ def test_a_directory_that_cannot_be_used_is_named_with_the_reason(make_node: Cal
         assert "snapshot" in refusal(drill(node))
 
 
+@LONG
 def test_a_node_that_has_got_its_directory_saves_at_once(make_node: Callable[..., Node], tmp_path: Path) -> None:
     node = make_node().start()
     schedule(node, "--every", "6h")
@@ -181,6 +182,7 @@ def test_a_full_directory_keeps_the_last_whole_snapshot(make_node: Callable[...,
         node.stop()
 
 
+@LONG
 def test_a_directory_that_is_not_the_others_is_found(make_node: Callable[..., Node], tmp_path: Path) -> None:
     for name in ("one", "another"):
         (tmp_path / name).mkdir()

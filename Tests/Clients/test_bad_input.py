@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from support.marks import LONG
+from support.marks import LISTS_OPEN_FILES, LONG
 from support.node import MARKER, new_name, new_token, new_value
 from support.raw import KIB, LATE_SECONDS, answers_until_closed, assert_refused_and_closed, read_request
 from support.waiting import wait_for
@@ -312,6 +312,7 @@ def essence(data):
     return sorted(re.sub(rb"^post/+", b"post/", text).split(b"\r\n"))
 
 
+@LISTS_OPEN_FILES
 def test_the_node_closes_what_it_was_told_to_close(node):
     """After all of the above no connection of ours is left open on the node's side."""
 

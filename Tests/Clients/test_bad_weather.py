@@ -2,6 +2,7 @@
 log, and never in divergence."""
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 import subprocess
@@ -51,6 +52,7 @@ def copy(data: Path, to: Path) -> Path:
 # ---------------------------------------------------------------- data directories
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounting a file system needs root")
 def test_a_power_cut_right_after_init_loses_nothing(tmp_path):
     """The disk is copied while the system still keeps in memory what nobody has asked it to write: that is lost."""
     image, copied = tmp_path / "image", tmp_path / "copied"

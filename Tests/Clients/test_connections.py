@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from support.marks import LONG
+from support.marks import LISTS_OPEN_FILES, LONG
 from support.node import new_name, new_token, new_value
 from support.waiting import wait_for
 from support.wire import Closed, LastWords
@@ -218,6 +218,7 @@ def test_a_token_used_by_many_at_once_makes_one_version(node, sm, secret):
     assert set(sm.describe_secret(SecretId=secret["Name"])["VersionIdsToStages"]) == {secret["VersionId"], token}
 
 
+@LISTS_OPEN_FILES
 def test_file_descriptors_are_given_back(node):
     def descriptors():
         return len(os.listdir(f"/proc/{node.pid}/fd"))

@@ -23,7 +23,7 @@ from support.marks import LONG
 from support.node import REPOSITORY, executable, new_name, new_value, plain_environment
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("kernel")
+pytestmark = pytest.mark.about("kernel", "kubernetes")
 
 COMPOSE = yaml.safe_load((REPOSITORY / "Deploy/compose/compose.yaml").read_text())["services"]
 KUSTOMIZATION = yaml.safe_load((REPOSITORY / "Deploy/kubernetes/kustomization.yaml").read_text())
@@ -167,7 +167,7 @@ def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
 
 
 @LONG
-@pytest.mark.skipif(not can_change_hosts(), reason="pods cannot have names here")
+@pytest.mark.skipif(not can_change_hosts(), reason="giving pods names needs root")
 def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     """Its pods join by the tokens of their service account. One that has lost its data comes back by itself, and more join when the set grows."""
     pods = [f"conclave-{number}" for number in range(5)]

@@ -1,6 +1,7 @@
 """`credential_process` and the container endpoint as credentials of `secret`, `run` and `render`."""
 from __future__ import annotations
 
+import shlex
 import subprocess
 
 import pytest
@@ -114,7 +115,7 @@ KEY = '"AccessKeyId": "A", "SecretAccessKey": "s3cr3t"'
     (f"role_arn = {ROLE}", "credential_process = aws configure export-credentials --format process --profile default"),
 ])
 def test_a_bad_profile_gets_one_sentence(home, line, sentence):
-    home.write("config", f"[default]\n{line.replace('CONCLAVE', str(executable()))}\n")
+    home.write("config", f"[default]\n{line.replace('CONCLAVE', shlex.quote(executable()))}\n")
     assert sentence in home.refusal()
 
 

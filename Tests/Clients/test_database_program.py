@@ -11,10 +11,11 @@ import pytest
 from support.certificates import Authority
 from support.database_program import SET, SET_ALREADY, WORKS, after, answer, ask, rotate, without_notes
 from support.databases import SERVERS, Database, serving
+from support.marks import LONG
 from support.node import new_value
 from support.relay import relay
 
-pytestmark = pytest.mark.about("runner")
+pytestmark = [pytest.mark.about("runner"), LONG]
 
 BOTH = pytest.mark.parametrize("users", ["single", "alternating"])
 

@@ -22,7 +22,7 @@ from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS, executable, pl
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("dev")
+pytestmark = [pytest.mark.about("dev"), pytest.mark.usefixtures("dev_ports")]
 
 TOOLS = Path(sys.executable).parent
 

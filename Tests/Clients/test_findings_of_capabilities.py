@@ -102,6 +102,7 @@ def test_the_snapshot_directory_is_gone(troubled: Troubled) -> None:
     wait_for_no_finding(troubled.node, "backup-missing")
 
 
+@LONG
 def test_a_rotation_without_a_runner_becomes_overdue(troubled: Troubled, tmp_path: Path) -> None:
     node = troubled.node
     assert wait_for_finding(node, "rotation-overdue", troubled.secret)["advice"] == f"conclave rotation show {troubled.secret}"

@@ -13,8 +13,9 @@ from aws_encryption_sdk.exceptions import DecryptKeyError
 
 from support.keys import make_key
 from support.marks import LONG
+from support.programs import conda
 from test_awscli import AWS
-from test_terraform import installation, terraform_for
+from test_terraform import terraform_for
 
 pytestmark = pytest.mark.about("kms")
 
@@ -60,9 +61,7 @@ def test_the_encryption_sdk(node, environment, monkeypatch, value):
 
 
 def test_sops(node, run, tmp_path, value):
-    sops = shutil.which("sops", path=f"{installation()}/bin") or shutil.which("sops")
-    if not sops:
-        pytest.skip("no sops here: install conda-forge's go-sops beside Terraform")
+    sops = shutil.which("sops") or str(conda("go-sops=3.13.1") / "bin/sops")
     file = tmp_path / "settings.yaml"
     file.write_text(f"password: {value}\n")
     run(sops, "encrypt", "--in-place", "--kms", make_key(node), "--encryption-context", "app:shop", file)

@@ -10,6 +10,7 @@ from support.audit import AUDITED, awaited, records, told
 from support.functions import STEPS, Turn, ask, command, policy, register
 from support.identities import as_somebody
 from support.keys import NOT_ALLOWED, SHORT, delete_now, key_policy, let, make_key, neighbour, outcome, user
+from support.marks import LONG
 from support.node import ACCOUNT, REGION, Node, new_name, new_value
 from support.operator import conclave
 from support.operator import refusal as sentence
@@ -260,6 +261,7 @@ def test_records_have_the_context_and_no_plaintext(node, sm, kms, key, secret, n
     assert [reading["reads"] for reading in use["readings"]] == [1]
 
 
+@LONG
 def test_backups_before_and_after_the_deletion_of_a_key(node, sm, kms, key, secret, name, value, tmp_path):
     def save(file):
         assert conclave("operator", "snapshot", "save", file, "--data-dir", node.data).returncode == 0

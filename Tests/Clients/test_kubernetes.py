@@ -16,7 +16,7 @@ from support.kubernetes import Kubernetes, run, running
 from support.node import REPOSITORY, executable
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("kernel"), pytest.mark.real, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.about("kernel", "kubernetes"), pytest.mark.real, pytest.mark.timeout(900)]
 
 PAGE = (REPOSITORY / "docs/run/containers.md").read_text()
 SECONDS = 300

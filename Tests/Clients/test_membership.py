@@ -97,7 +97,7 @@ def test_a_node_joins_a_first_node_that_is_not_where_init_was_told(tmp_path):
 
 
 @LONG
-@pytest.mark.skipif(not can_change_hosts(), reason="a file cannot be mounted for one process here")
+@pytest.mark.skipif(not can_change_hosts(), reason="mounting a file for one process needs root")
 def test_a_node_joins_by_a_name_of_which_one_address_answers(cluster, tmp_path):
     """As localhost often is: the first of its addresses is IPv6's, and nobody listens there."""
     hosts = tmp_path / "hosts"

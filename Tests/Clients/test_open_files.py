@@ -8,6 +8,7 @@ import urllib.request
 
 import pytest
 
+from support.marks import LISTS_OPEN_FILES
 from support.node import new_name, new_token, new_value
 from support.operator import conclave
 from support.waiting import wait_for
@@ -32,6 +33,7 @@ def test_the_soft_limit_is_raised_at_the_start(make_node):
     assert "connections-max is lowered" not in node.log.read_text()
 
 
+@LISTS_OPEN_FILES
 def test_a_flood_of_clients_leaves_the_node_its_files(make_node, tmp_path):
     hard = 256
     node = make_node().start(preexec_fn=files_limited_to(100, hard), options=["--ops-listen", "127.0.0.1:0"])

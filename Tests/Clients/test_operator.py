@@ -141,7 +141,7 @@ def test_how_to_add_a_node_in_json(own_node):
 
 
 @pytest.fixture
-def cluster(tmp_path):
+def cluster(tmp_path, dev_ports):
     """cluster("up", ...): runs a script of ./Cluster on a state folder of its own."""
     environment = plain_environment(
         CONCLAVE_STATE_DIR=str(tmp_path / "state"), CONCLAVE_VENV=str(Path(sys.executable).parent.parent), CONCLAVE_BINARY=executable()

@@ -54,6 +54,7 @@ def start(node: Node, certificate, key) -> Node:
     return node
 
 
+@LONG
 @pytest.mark.parametrize("version", [*long_cases(ssl.TLSVersion.TLSv1_2), ssl.TLSVersion.TLSv1_3], ids=["TLS 1.2", "TLS 1.3"])
 @pytest.mark.parametrize(
     "key",

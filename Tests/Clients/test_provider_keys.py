@@ -204,6 +204,7 @@ def test_forged_tokens_share_few_fetches_and_do_not_keep_a_new_key_out(platform)
     assert 3 <= issuer.calls[KEYS] <= 2 + (time.monotonic() - began) // PAUSE_SECONDS
 
 
+@LONG
 def test_an_outage_stops_no_token_and_is_a_finding_and_a_withdrawn_key_stops_working(platform):
     issuer, nodes = platform.issuer, platform.cluster.nodes
     old = issuer.token()
@@ -294,6 +295,7 @@ def test_registered_keys_win_until_they_are_removed(platform, other, tmp_path):
     assert (platform.assume(registered), platform.assume(fetched)) == (REFUSED, ACCEPTED)
 
 
+@LONG
 def test_sign_in_allows_its_issuer_for_as_long_as_somebody_needs_it(platform, other):
     issuer, node = platform.issuer, platform.cluster.nodes[0]
 
@@ -317,6 +319,7 @@ def test_sign_in_allows_its_issuer_for_as_long_as_somebody_needs_it(platform, ot
     assert "skips discovery" in refusal(platform.run(*enabling(issuer)))
 
 
+@LONG
 def test_stored_keys_outlast_a_restart_during_an_outage(platform):
     issuer, node = platform.issuer, platform.cluster.nodes[2]
     platform.allow()

@@ -21,7 +21,7 @@ SECONDS = 90
 
 
 @pytest.fixture
-def checkout(tmp_path: Path) -> Iterator[Terminal]:
+def checkout(tmp_path: Path, dev_ports: None) -> Iterator[Terminal]:
     """Looks like a checkout that has been built. It has no sources and no ./Tests/run, so nothing can build or test in it."""
     venv = Path(sys.executable).parent.parent
     links = {"Cluster": REPOSITORY / "Cluster", "Tests/Clients": REPOSITORY / "Tests/Clients", ".venv": venv, ".build/release/conclave": executable()}

@@ -50,6 +50,7 @@ def value_of(client: Any, name: str) -> Any:
         return None
 
 
+@LONG
 def test_an_import_refuses_a_replica_also_in_a_dry_run(regions, home, name, value, tmp_path):
     home.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}])
     regions.wait_for_status(name, "InSync")
@@ -144,6 +145,7 @@ def test_a_cut_link_is_told_with_a_reason_and_nothing_is_lost(regions, home, awa
         wait_for_no_finding(regions.home, code)
 
 
+@LONG
 @pytest.mark.parametrize("which", ["home", "away"])
 def test_a_node_that_is_killed_goes_on_where_it_was(regions, home, away, which):
     values = {new_name(): new_value() for _ in range(20)}

@@ -137,6 +137,7 @@ def test_an_auditor_finds_who_read_a_secret_and_reads_no_value(world):
     assert (asked["requestParameters"]["secret"], asked["readOnly"]) == ("prod/payments/*", True)
 
 
+@LONG
 @pytest.mark.parametrize("command", RIGHTS, ids=lambda command: " ".join(command[:3]))
 def test_a_command_needs_its_right_and_gives_the_same_over_both_ways(world, command):
     node, right = world.node, f"conclave:{RIGHTS[command]}"

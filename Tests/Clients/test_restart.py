@@ -23,7 +23,7 @@ from support.wire import Closed
 
 pytestmark = pytest.mark.about("kernel")
 
-KILLS = 24 if IS_LONG else 10
+KILLS = 24 if IS_LONG else 5
 WRITERS = 6
 # Below the limit of about 100 versions per secret.
 VERSIONS_PER_SECRET = 40
@@ -207,6 +207,7 @@ def furnished(make_node):
     return node
 
 
+@LONG
 @pytest.mark.parametrize("way", ["stop", "kill"])
 def test_a_restart_keeps_everything(furnished, way):
     before = dump(furnished)

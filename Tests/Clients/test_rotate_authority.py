@@ -341,7 +341,7 @@ def test_the_survivor_of_a_lost_majority_finishes_the_rotation(cluster):
 
 
 def test_it_is_refused_until_the_upgrade_is_active(tmp_path):
-    unpack(max(LEFT.glob("*.tar.xz")), tmp_path)
+    unpack(LEFT / "0.8.0.tar.xz", tmp_path)
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     operate(node, "cluster", "upgrade", "--hold")

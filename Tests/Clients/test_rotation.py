@@ -8,6 +8,7 @@ from datetime import datetime, timedelta, timezone
 import pytest
 
 from support.functions import STEPS, Turn, command, make_role, policy, receive, register, rotation, user_clients, wait_for_event
+from support.marks import LONG
 from support.node import new_name, new_token, new_value
 from support.operator import refusal as sentence
 from support.refusals import refusal
@@ -146,6 +147,7 @@ def test_what_is_no_schedule_sets_nothing(sm, secret, name, function, expression
     assert "RotationEnabled" not in sm.describe_secret(SecretId=name)
 
 
+@LONG
 def test_a_replica_follows_a_rotation_and_has_none_of_its_own(tmp_path, name, value):
     regions = Regions(tmp_path)
     try:

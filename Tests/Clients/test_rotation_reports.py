@@ -8,6 +8,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import Turn, ask, call, receive, register, rotation
+from support.marks import LONG
 from support.node import new_name, new_token, new_value
 
 pytestmark = pytest.mark.about("rotation")
@@ -73,6 +74,7 @@ def test_troubled_rotations_are_listed_alone(node):
     assert failing not in [each["Name"] for each in call(node, "ListRotations", Troubled=True)["Rotations"]]
 
 
+@LONG
 def test_every_node_lists_the_runners_of_all_nodes(three):
     first, second, third = three.nodes
     assert call(third, "ListRunners") == {"Runners": [], "Complete": True}

@@ -214,6 +214,7 @@ def test_each_version_names_its_author(node: Node, sm: Any, secret: dict) -> Non
     assert authors(node, name) == [root, writer.arn, writer.arn, root]
 
 
+@LONG
 @pytest.mark.about("replicas")
 def test_a_replica_in_another_region_knows_the_authors(tmp_path: Any) -> None:
     regions = Regions(tmp_path)

@@ -279,6 +279,7 @@ def test_what_an_init_left_that_was_cut_short_is_named(tmp_path):
     assert "cut short" in refusal(init(data)) and "seal.key" not in refusal(init(data))
 
 
+@pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
 def test_a_word_on_the_next_upgrade_is_left_by_the_owner_alone(tmp_path):
     """The node could not read that of another user, and would not start."""
     data = tmp_path / "data"

@@ -34,7 +34,8 @@ def installation() -> Path:
         folder = Path(found) if Path(found).is_dir() else Path(found).resolve().parents[1]
         if any(folder.glob("plugins/*/hashicorp/aws")):
             return folder
-    return conda("terraform", "terraform-provider-aws", "go-sops")
+        assert not os.environ.get("CONCLAVE_TERRAFORM"), f"CONCLAVE_TERRAFORM: {folder} has no AWS provider in plugins/"
+    return conda("terraform", "terraform-provider-aws")
 
 
 @pytest.fixture

@@ -35,7 +35,8 @@ def suite(tmp_path: Path) -> Path:
 
 def run(suite: Path, *options: str, **variables: str) -> tuple:
     """The numbers of passed, failed and skipped tests."""
-    subprocess.run([sys.executable, "-m", "pytest", "--junitxml=report", *options], cwd=suite, env=plain_environment(**variables), timeout=60)
+    environment = plain_environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", **variables)
+    subprocess.run([sys.executable, "-m", "pytest", "--junitxml=report", *options], cwd=suite, env=environment, timeout=60)
     return tally.main("pytest", suite / "report", suite)
 
 
@@ -50,6 +51,11 @@ def test_a_missing_tool_is_reported_and_fails_a_strict_run(suite: Path) -> None:
     assert "swtpm is missing\n    test_a.py\n" in (suite / "skips").read_text()
     assert tally.main("pytest", suite / "report", suite, "--strict") == (1, 1, 1)
     assert (suite / "failures").read_text() == "swtpm is missing\n    test_a.py\n"
+
+
+def test_ci_may_not_skip_a_promise(suite: Path) -> None:
+    (suite / "test_readme.py").write_text(SUITE.replace("test_tool", "test_the_readme_works_from_top_to_bottom"))
+    assert [run(suite, "test_readme.py", CI=value) for value in ("", "true")] == [(1, 0, 2), (1, 1, 1)]
 
 
 def test_a_sample_has_every_row_and_column_but_not_every_pair() -> None:

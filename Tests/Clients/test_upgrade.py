@@ -12,7 +12,7 @@ from support import findings
 from support.cluster import Cluster
 from support.keys import SHORT
 from support.load import Load
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
 from support.release import LEVEL, has_one_state, previous, status
@@ -39,7 +39,7 @@ def cluster(tmp_path: Path, old: str) -> Iterator[Cluster]:
 def change_release(cluster: Cluster, node: Node, binary: str, load: Load) -> None:
     assert node.stop() == 0, node.log_tail()
     node.binary = binary
-    node.start(same_port=True, options=SHORT if binary == executable() else ())
+    node.start(same_port=True, options=SHORT if binary == executable() and not IS_LONG else ())
     cluster.wait_until_healthy()
     load.goes_on()
 

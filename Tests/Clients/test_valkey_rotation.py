@@ -12,6 +12,7 @@ from support import release
 from support.certificates import Authority
 from support.databases import Login
 from support.functions import command, register, rotation, wait_for_event
+from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.runner import running
 from support.valkey import RIGHTS, Server, Servers, digest
@@ -184,6 +185,7 @@ def test_a_server_that_cannot_save_keeps_its_passwords(server: Server) -> None:
     assert server.definition(login)["passwords"] == [digest(login["password"])]
 
 
+@LONG
 @pytest.mark.parametrize("aclfile", [True, False], ids=["aclfile", "config rewrite"])
 def test_the_password_of_requirepass_ends_for_good(servers: Servers, aclfile: bool) -> None:
     password = new_value()
@@ -201,6 +203,7 @@ def test_the_password_of_requirepass_ends_for_good(servers: Servers, aclfile: bo
     assert [server.accepts(login) for login in (first, second, third)] == [False, True, True]
 
 
+@LONG
 def test_replicas_must_be_named_and_get_the_password(servers: Servers) -> None:
     primary = servers.start()
     middle = servers.start(f"replicaof 127.0.0.1 {primary.port}")

@@ -12,6 +12,7 @@ import yaml
 from harness.network import free_ports
 from support.cluster import Cluster
 from support.debian import find_promtool
+from support.marks import LONG
 from support.node import REPOSITORY
 from support.operator import conclave
 from support.regions import Regions
@@ -63,6 +64,7 @@ def test_a_running_cluster_has_every_metric_that_is_asked_for(tmp_path: Path) ->
         cluster.end()
 
 
+@LONG
 def test_alerts_ring_when_they_should() -> None:
     promtool("test", "rules", WATCH / "alerts.test.yaml")
 

@@ -226,6 +226,7 @@ def test_a_name_must_mean_one_secret(node):
     assert "there is no secret 'a b'" in refusal(local(node, "access", "who-can", "a b"))
 
 
+@LONG
 def test_many_principals_come_in_pages(own_node):
     node, iam, arn = own_node, own_node.client(service="iam"), secret(own_node)
     users = {iam.create_user(UserName=f"user-{number}")["User"]["Arn"] for number in range(210)}

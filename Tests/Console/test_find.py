@@ -13,6 +13,8 @@ from support.marks import LONG
 from support.node import new_name, new_value
 from support.regions import AWAY
 
+pytestmark = pytest.mark.about("secrets", "replicas")
+
 MARKUP = "<img id=planted src=x>"
 QUICK = "Search secrets, parameters and pages"
 SHOP = ["prod/mail/relay", "prod/payments/database", "prod/payments/third-party/Stripe-api-key", "prod/tls", "staging/stripe"]

@@ -14,6 +14,8 @@ from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, new_value
 
+pytestmark = pytest.mark.about("secrets")
+
 # Each byte comes equally often, so a fair generator draws each character equally often.
 COUNTED_DRAW = """async alphabet => {
     const { password } = await import("/console/secrets/generator.js");

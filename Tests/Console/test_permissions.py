@@ -11,6 +11,8 @@ from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
 
+pytestmark = pytest.mark.about("explain")
+
 READ = "secretsmanager:GetSecretValue"
 MARKUP = "<img src=x onerror=alert(1)>"
 

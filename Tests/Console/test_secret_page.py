@@ -16,6 +16,8 @@ from support.operator import conclave
 from support.regions import AWAY, HOME
 from test_account_replicas import OTHER, Pair
 
+pytestmark = pytest.mark.about("secrets", "replicas")
+
 LOGIN = {"engine": "postgres", "host": "db.example.org", "port": 5432, "username": "shop", "password": "an example"}
 
 

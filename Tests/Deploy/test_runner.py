@@ -20,6 +20,8 @@ from support.waiting import wait_for
 from test_build import unpack_image
 from test_package import PRODUCTION, ask, blocks, wait_until_it_serves
 
+pytestmark = pytest.mark.about("runner")
+
 
 def use(database: Database, environment: dict, folder: Path) -> None:
     """A password is rotated, and a program unpacked and started."""

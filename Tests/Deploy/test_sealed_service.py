@@ -6,10 +6,14 @@ import textwrap
 from pathlib import Path
 from typing import Callable
 
+import pytest
+
 from machine import Machine
 from support.marks import LONG
 from support.node import REPOSITORY
 from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("seals")
 
 MANUAL = (REPOSITORY / "docs/run/seals.md").read_text()
 # The machine has no TPM. This one answers on its own loopback network.

@@ -28,6 +28,8 @@ class Cluster(NodeGroup[Node]):
     """To a test of the API it looks like one node. Every attempt of every call goes to a node drawn by lot, and to another one than the
     attempt before, as behind a load balancer."""
 
+    health_timeout = START_SECONDS
+
     def __init__(self, directory: Path, binary: Optional[str] = None, options: Sequence[str] = ()) -> None:
         """`binary`: the program that nodes begin with, if not today's. Operators have today's. `options`: for each node."""
         self.directory = Path(directory)

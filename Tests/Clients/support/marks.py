@@ -1,4 +1,4 @@
-"""Marks that keep slow tests out of the default run. They stand apart because the benchmarks use other modules here, and have no pytest."""
+"""Marks of tests, and sampling for the default run. They stand apart because the benchmarks use other modules here, and have no pytest."""
 import os
 import random
 
@@ -7,6 +7,7 @@ import pytest
 # True under ./Tests/run NAME, --long and --all.
 IS_LONG = bool(os.environ.get("CONCLAVE_LONG"))
 LONG = pytest.mark.long
+LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may list the open files of a node")
 
 
 def sample(cases, traits):

@@ -32,7 +32,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     report = yield
     if report.when == "teardown":
         total = tree_seconds(os.getpid())
-        report.processor_seconds = total - item.session.stash[COUNTED]
+        # The total drops when an orphan leaves the tree.
+        report.processor_seconds = max(0, total - item.session.stash[COUNTED])
         item.session.stash[COUNTED] = total
     return report
 

@@ -1,4 +1,4 @@
-"""Programs of others, from the system or from conda-forge. A test that lacks one is skipped, and says how to get it."""
+"""Third-party programs, from the system or from conda-forge. A test that lacks one is skipped, and says how to get it."""
 from __future__ import annotations
 
 import fcntl

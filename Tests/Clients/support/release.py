@@ -38,6 +38,7 @@ def previous(*options: str) -> str:
     """The executable of the first release, or with "--last" of the last one before this. Skips the test if it is missing."""
     found = subprocess.run([REPOSITORY / "Cluster" / "previous", *options], capture_output=True, text=True)
     if found.returncode != 0:
+        assert "there is no executable" in found.stderr, found.stderr
         skip(f"an earlier release is missing: in a full clone, {' '.join(['./Cluster/previous', *options])} --build builds it")
     return found.stdout.strip()
 

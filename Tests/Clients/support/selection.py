@@ -1,7 +1,9 @@
 """A pytest plugin for all suites, which selects the tests of a run: see docs/develop/testing.md."""
 from __future__ import annotations
 
+import os
 import zlib
+from collections.abc import Generator
 from pathlib import Path
 
 import pytest
@@ -9,6 +11,7 @@ import pytest
 from support.marks import IS_LONG
 
 SOURCES = Path(__file__).resolve().parents[3] / "Sources"
+PROMISES = SOURCES.with_name("docs") / "develop/testing.md"
 # What the mark `about` can name: a capability, a program, or the kernel for what is true of every capability.
 SUBJECTS = {"kernel"} | {
     module.name.lower() for module in (*SOURCES.glob("Capabilities/[A-Z]*"), *SOURCES.glob("Programs/[A-Z]*")) if any(module.rglob("*.swift"))
@@ -25,7 +28,7 @@ def shard(text: str) -> tuple[int, int]:
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--real", action="store_true", help="only the tests that are marked `real`; without this they are left out")
     parser.addoption("--about", action="append", choices=sorted(SUBJECTS), help="only the tests about this; can be repeated")
-    parser.addoption("--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shares of the files")
+    parser.addoption("--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shards of the files")
     parser.addini("about", "what every test of this suite is about", type="args")
 
 
@@ -63,6 +66,17 @@ def is_selected(test: pytest.Item) -> bool:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
     items[:] = filter(is_selected, items)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Function) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Fails the default test of a promise if CI skips it, since nobody reads the summary of a green job."""
+    report = yield
+    is_required = os.environ.get("CI") and not item.get_closest_marker("long")
+    if report.skipped and is_required and f"/{item.path.name}::{item.originalname}`" in PROMISES.read_text():
+        report.outcome = "failed"
+        report.longrepr = f"CI must test this promise. {report.longrepr[2]}"
+    return report
 
 
 def pytest_report_header() -> str:
