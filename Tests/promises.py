@@ -33,13 +33,15 @@ def required_rows(root: Path) -> Iterator[str]:
 def default_python_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str]]:
     """Asks pytest which tests of these files the default run selects."""
     environment = {name: value for name, value in os.environ.items() if name != "CONCLAVE_LONG"}
+    # Collecting runs no executable, and lint may come before the first build.
+    environment["CONCLAVE_BINARY"] = "conclave"
     for suite in {Path(file).parent for file in files}:
         names = [Path(file).name for file in files if Path(file).parent == suite]
         command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet", "-m", "not skip and not xfail", *names]
         done = subprocess.run(command, cwd=root / "Tests" / suite, env=environment, capture_output=True, text=True)
         # Status 5: no test was selected.
         if done.returncode not in (0, 5):
-            sys.exit(done.stdout + done.stderr)
+            sys.exit(re.sub(r"^\w+\.py::.*\n", "", done.stdout, flags=re.MULTILINE) + done.stderr)
         yield from ((f"{suite}/{file}", name) for file, name in re.findall(r"^(\w+\.py)::(\w+)", done.stdout, re.MULTILINE))
 
 
