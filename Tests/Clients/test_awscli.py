@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.sessions import LOADER
 from support.marks import LONG
 from support.node import ACCOUNT, REGION, new_value
 
@@ -122,10 +123,11 @@ def test_policies(aws, secret, name, tmp_path):
     assert "ResourcePolicy" not in aws("get-resource-policy", "--secret-id", name)
 
 
-def test_list_resource_policies(aws, secret, name):
-    done = subprocess.run([str(AWS), "secretsmanager", "help"], capture_output=True, text=True, env={"PATH": "/usr/bin:/bin", "PAGER": "cat", "MANPAGER": "cat"})
-    if "list-resource-policies" not in done.stdout:
-        pytest.skip("this AWS CLI is older than the operation")
+def test_list_resource_policies(aws, secret, name, tmp_path):
+    # The CLI's own model is older than the operation, so it gets boto3's, as `aws configure add-model` would store it.
+    model = tmp_path / ".aws/models/secretsmanager/2017-10-17/service-2.json"
+    model.parent.mkdir(parents=True)
+    model.write_text(json.dumps(LOADER.load_service_model("secretsmanager", "service-2")))
     assert aws("list-resource-policies", "--secret-id", name)["ResourcePolicies"] == []
 
 

@@ -50,13 +50,22 @@ def test_an_ssl_3_hello_is_refused(node):
     assert alert_of(reply) in (70, 40)
 
 
-@pytest.mark.parametrize("ciphers", ["AES128-SHA", "AES128-SHA256", "AES128-GCM-SHA256", "ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA384", "NULL-SHA256", "ADH-AES128-GCM-SHA256"])
+@pytest.mark.parametrize("ciphers", ["AES128-SHA", "AES128-SHA256", "AES128-GCM-SHA256", "ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA384", "NULL-SHA256"])
 def test_weak_tls_1_2_cipher_suites_get_a_handshake_failure(node, ciphers):
     try:
         hello = client_hello(minimum=ssl.TLSVersion.TLSv1_2, maximum=ssl.TLSVersion.TLSv1_2, ciphers=ciphers + ":@SECLEVEL=0")
     except ssl.SSLError:
         pytest.skip("this OpenSSL does not know the suite")
     assert alert_of(reply_to(node, hello)) == 40
+
+
+def test_an_anonymous_cipher_suite_gets_a_handshake_failure(node):
+    """Some builds of OpenSSL do not offer ADH-AES128-GCM-SHA256 (0x00a6), so it takes the place of another suite (0x009c)."""
+    hello = client_hello(minimum=ssl.TLSVersion.TLSv1_2, maximum=ssl.TLSVersion.TLSv1_2, ciphers="AES128-GCM-SHA256:@SECLEVEL=0")
+    # Byte 43 is the length of the session id, which the length of the suites follows (RFC 5246, section 7.4.1.2).
+    first = 44 + hello[43] + 2
+    assert hello[first:first + 2] == b"\x00\x9c"
+    assert alert_of(reply_to(node, hello[:first] + b"\x00\xa6" + hello[first + 2:])) == 40
 
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["TLS 1.2", "TLS 1.3"])

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.network import free_ports
 from support.certificates import openssl
 from support.waiting import wait_for
 
@@ -38,8 +39,7 @@ def key_of(certificate: Path) -> Path:
 
 
 def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
+    return free_ports(1)[0]
 
 
 def listens(port: int) -> bool:

@@ -16,6 +16,7 @@ from typing import Any, Optional, Sequence
 
 from botocore.config import Config
 
+from harness.network import free_ports
 from harness.process import START_SECONDS, STOP_SECONDS, NodeProcess
 from harness.sessions import new_client
 from harness.system import plain_environment
@@ -133,9 +134,10 @@ class Node(NodeProcess):
         preexec_fn: Any = None,
         through: Sequence[str] = (),
     ) -> "Node":
-        """Starts `serve` on a port that the system chooses, or on its own one (the last). `skew` is what `environment` does
+        """Starts `serve` on a new port, or on its own one (the last). `skew` is what `environment` does
         to the node's clock: requests are signed by that clock. `through`: a program that runs the node in its own place."""
-        port = self.port if same_port and self.port else 0
+        # A port that the system chose could go to another test while this node restarts.
+        port = self.port if same_port and self.port else free_ports(1)[0]
         self.skew = skew
         command = [
             *through, self.binary, "serve", "--data-dir", str(self.data), "--listen", f"127.0.0.1:{port}", "--peer-listen", self.peer_address,

@@ -5,13 +5,11 @@ import base64
 import http.client
 import json
 import secrets
-import socket
 import ssl
 import subprocess
 import sys
 import threading
 from collections.abc import Sequence
-from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 from http.server import BaseHTTPRequestHandler, SimpleHTTPRequestHandler, ThreadingHTTPServer
@@ -26,6 +24,7 @@ from botocore.config import Config
 from botocore.credentials import Credentials
 from botocore.exceptions import BotoCoreError, ClientError
 
+from harness.network import free_ports
 from harness.sessions import new_client
 from support.certificates import Authority
 from support.identity_provider import IdentityProvider
@@ -36,11 +35,6 @@ from support.waiting import wait_for
 REGION = "us-east-1"
 KEY_ID = "AKIATESTSTORE2345678"
 ROLE = "arn:aws:iam::123456789012:role/backups"
-
-
-def free_ports(count: int, host: str) -> list[int]:
-    with ExitStack() as stack:
-        return [stack.enter_context(socket.create_server((host, 0))).getsockname()[1] for _ in range(count)]
 
 
 class Store:
@@ -110,7 +104,7 @@ class Moto(Store):
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
-        [port] = free_ports(1, self.host)
+        [port] = free_ports(1)
         self._start([sys.executable, "-m", "moto.server", "-H", self.host, "-p", str(port)], port)
 
 
@@ -139,7 +133,7 @@ class SeaweedFS(Store):
 
     def __init__(self, folder: Path, host: str = "127.0.0.1") -> None:
         super().__init__(folder, host)
-        ports = free_ports(len(SEAWEEDFS_PORTS), host)
+        ports = free_ports(len(SEAWEEDFS_PORTS))
         command = seaweedfs_command(folder, host, *self.certificate, self.secret, ports)
         self.url = f"https://{host}:{ports[0]}"
         (folder / "public").mkdir()
