@@ -7,6 +7,7 @@ from __future__ import annotations
 import fcntl
 import itertools
 import os
+import shutil
 from pathlib import Path
 from typing import Any, Callable, Iterator, Union
 
@@ -17,6 +18,8 @@ from support.marks import IS_LONG
 from support.node import MARKER, Node, new_name, new_token, new_value
 from support.programs import programs_folder
 
+# The folder of the node that outlives a file.
+SHARED = "session-node"
 # What holds whichever node answers. The other files are about one process: its sockets, its files, its stops.
 API = {f"test_{part}.py" for part in ("batch", "delete_restore", "labels")}
 if IS_LONG:
@@ -42,7 +45,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list) -> None:
 @pytest.fixture(scope="session")
 def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Union[Node, Cluster]]:
     """The node that ordinary tests share, or the cluster. At its end no value of any test may be in its files."""
-    directory = tmp_path_factory.mktemp("shared")
+    directory = tmp_path_factory.mktemp(SHARED, numbered=False)
     if request.config.getoption("--cluster"):
         cluster = Cluster(directory)
         request.addfinalizer(cluster.end)
@@ -78,6 +81,17 @@ def make_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[...
     yield make
     for one in made:
         one.end()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def folders_of_a_passed_file_are_removed(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Each node reserves 64 MiB for its log, and pytest would keep hundreds of them: to the end of the run, and after any failure."""
+    base = tmp_path_factory.getbasetemp()
+    earlier, failures = set(base.iterdir()), request.session.testsfailed
+    yield
+    if request.session.testsfailed == failures:
+        for folder in set(base.iterdir()) - earlier - {base / SHARED}:
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 @pytest.fixture
