@@ -50,7 +50,13 @@ package struct YAMLReader {
 
     private mutating func onlyDocument() throws(Problem) -> YAMLValue? {
         guard let root = try next(depth: 0) else { return nil }
-        if let second = try next(depth: 0) { throw Problem(line: second.line, text: "a second document begins; remove its '---'") }
+        // The document's end must be followed by the input's.
+        for expected in [YAML_DOCUMENT_END_EVENT, YAML_STREAM_END_EVENT] {
+            var event = yaml_event_t()
+            guard yaml_parser_parse(parser, &event) == 1 else { throw parserProblem }
+            defer { yaml_event_delete(&event) }
+            guard event.type == expected else { throw Problem(line: event.start_mark.line + 1, text: "a second document begins; remove its '---'") }
+        }
         return root.value
     }
 
@@ -61,7 +67,7 @@ package struct YAMLReader {
         defer { yaml_event_delete(&event) }
         let line = event.start_mark.line + 1
         switch event.type {
-        case YAML_STREAM_START_EVENT, YAML_DOCUMENT_START_EVENT, YAML_DOCUMENT_END_EVENT:
+        case YAML_STREAM_START_EVENT, YAML_DOCUMENT_START_EVENT:
             return try next(depth: depth)
         case YAML_ALIAS_EVENT:
             guard let target = anchors[String(cString: event.data.alias.anchor)] else { throw Problem(line: line, text: "found undefined alias") }

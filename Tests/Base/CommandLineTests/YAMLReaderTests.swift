@@ -29,7 +29,7 @@ struct YAMLReaderTests {
 
     @Test(arguments: [
         ("a: 1\n'a': 2", "line 2: 'a' appears twice"), ("a: &x [*x]", "line 1: found undefined alias"),
-        ("a: 1\n---\nb: 2", "line 3: a second document"), ("a: 1\nb: \u{1}", "line 2: control characters"),
+        ("a: 1\n---\nb: 2", "line 2: a second document"), ("a: 1\nb: \u{1}", "line 2: control characters"),
     ])
     func `an error names its line`(text: String, expected: String) { #expect(refusal(text).hasPrefix("'f' is not valid YAML: \(expected)")) }
 
