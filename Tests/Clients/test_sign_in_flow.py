@@ -164,7 +164,7 @@ def test_without_sign_in(first: Node, provider: ScriptedProvider, browser: Brows
     session, url = sign_in(first, provider, "alice"), browser.callback_url(login.url(), "alice")
     enable(first, provider, "--client-id", "another")
     assert_refused(browser.request(url), 400, "did not begin here")
-    assert error_of(session.renew) == (401, "TOKEN_EXPIRED")
+    assert audit.told(first, "sign-in", "sessions")[0]["sessions"] == []
     audit.told(first, "sign-in", "disable")
     assert described() == {"enabled": False}
     assert_refused(browser.request(login.url()), 404, "conclave sign-in enable")
