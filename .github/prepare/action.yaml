@@ -16,10 +16,8 @@ runs:
     - name: Update the package lists
       shell: bash
       run: apt-get update -q
-    - uses: actions/cache@v4
+    - name: Cache the executables of earlier releases
+      uses: actions/cache@v4
       with:
         path: .conclave/previous
         key: releases-${{ runner.arch }}-${{ hashFiles('Cluster/previous') }}
-    - name: Build the earlier releases, for the tests of upgrades
-      shell: bash
-      run: ./Cluster/previous --build && ./Cluster/previous --last --build

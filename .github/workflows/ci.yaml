@@ -56,7 +56,9 @@ jobs:
           name: ${{ matrix.architecture }}
           path: dist
           if-no-files-found: error
-      # After the upload, so that no third party's action runs before the packages are made.
+      # These come after the upload, so that no third party's action and no dependency of an earlier release runs before the packages are made.
+      - name: Build the earlier releases, for the tests of upgrades
+        run: ./Cluster/previous --build && ./Cluster/previous --last --build
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

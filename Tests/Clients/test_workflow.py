@@ -24,9 +24,15 @@ def test_actionlint_accepts_the_workflow_and_shellcheck_its_scripts() -> None:
 
 def test_its_scripts_exist_and_the_manual_names_its_settings() -> None:
     scripts = re.findall(r"\./([\w/]+)", WORKFLOW.read_text())
-    assert len(set(scripts)) == 3 and all(os.access(REPOSITORY / script, os.X_OK) for script in scripts)
+    assert len(set(scripts)) == 4 and all(os.access(REPOSITORY / script, os.X_OK) for script in scripts)
     described = re.findall(r"^\| `([A-Z_]+)`", (REPOSITORY / "docs/develop/release.md").read_text(), flags=re.M)
     assert set(re.findall(r"(?:vars|secrets)\.(\w+)", WORKFLOW.read_text())) == set(described)
+
+
+def test_no_other_script_runs_before_the_packages_are_made() -> None:
+    prepare = yaml.safe_load((REPOSITORY / ".github/prepare/action.yaml").read_text())["runs"]["steps"]
+    steps = prepare + yaml.safe_load(WORKFLOW.read_text())["jobs"]["build"]["steps"]
+    assert re.findall(r"\./([\w/]+)", "\n".join(step.get("run", "") for step in steps))[0] == "Deploy/build"
 
 
 def test_publishing_waits_for_every_part_of_the_test_run() -> None:
