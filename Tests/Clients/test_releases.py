@@ -11,7 +11,7 @@ from harness.network import free_ports
 from harness.program import read_status
 from support import identities
 from support.contents import everything, plain
-from support.marks import LONG, long_cases
+from support.marks import LONG
 from support.node import START_SECONDS, Node
 from support.operator import conclave
 from support.release import ENTRIES, LEFT, LEVEL, all_parameters, previous, status, unpack
@@ -19,11 +19,8 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
 
-# These versions were never released.
-UNRELEASED = [LEFT / f"0.{minor}.0.tar.xz" for minor in range(2, 8)]
 
-
-@pytest.fixture(params=[*sorted({*LEFT.glob("*.tar.xz")} - {*UNRELEASED}), *long_cases(*UNRELEASED)], ids=lambda file: file.name)
+@pytest.fixture(params=sorted(LEFT.glob("*.tar.xz")), ids=lambda file: file.name)
 def left(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
     """A node that has not run since its release, and what it told then."""
     told = unpack(request.param, tmp_path)
