@@ -14,7 +14,7 @@ from support.debian import unpacked
 from support.marks import LONG
 from support.node import new_value
 
-pytestmark = [pytest.mark.about("runner"), LONG]
+pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
 PAIR = "alternating"
 ON_MARIADB = pytest.mark.parametrize("database", servers(MariaDB), indirect=True)

@@ -15,7 +15,7 @@ from support.debian import unpacked
 from support.marks import LONG
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("runner"), LONG]
+pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
 PAIR = "alternating"
 

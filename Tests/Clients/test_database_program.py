@@ -15,7 +15,7 @@ from support.marks import LONG
 from support.node import new_value
 from support.relay import relay
 
-pytestmark = [pytest.mark.about("runner"), LONG]
+pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
 BOTH = pytest.mark.parametrize("users", ["single", "alternating"])
 

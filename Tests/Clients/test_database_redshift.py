@@ -9,7 +9,7 @@ from support.database_program import after, ask, refuse, rotate
 from support.databases import ERRORS, Database, Login, PostgreSQL, servers, serving
 from support.marks import LONG
 
-pytestmark = [pytest.mark.about("runner"), LONG]
+pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
 PAIR = "alternating"
 

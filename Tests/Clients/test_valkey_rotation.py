@@ -18,7 +18,7 @@ from support.runner import running
 from support.valkey import RIGHTS, Server, Servers, digest
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("runner")
+pytestmark = pytest.mark.about("rotation", "runner")
 
 
 @pytest.fixture(scope="module")
