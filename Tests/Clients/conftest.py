@@ -20,10 +20,11 @@ from support.programs import programs_folder
 
 # The folder of the node that outlives a file.
 SHARED = "session-node"
+# The number of failures before the previous file began, and the folders that it made.
+PREVIOUS_FILE = pytest.StashKey[tuple[int, set[Path]]]()
 # What holds whichever node answers. The other files are about one process: its sockets, its files, its stops.
-API = {f"test_{part}.py" for part in ("batch", "delete_restore", "labels")}
-if IS_LONG:
-    API |= {f"test_{part}.py" for part in ("caching", "create", "errors", "list", "policies", "refused_operations", "tags", "values")}
+QUICK_API = {f"test_{part}.py" for part in ("batch", "delete_restore", "labels")}
+API = QUICK_API | {f"test_{part}.py" for part in ("caching", "create", "errors", "list", "policies", "refused_operations", "tags", "values")}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -31,7 +32,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    return True if config.getoption("--cluster") and collection_path.is_file() and collection_path.name not in API else None
+    """pytest does not ask about a file that is named on the command line, so that runs even if it is slow."""
+    files = API if IS_LONG else QUICK_API
+    return True if config.getoption("--cluster") and collection_path.is_file() and collection_path.name not in files else None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list) -> None:
@@ -85,13 +88,17 @@ def make_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[...
 
 @pytest.fixture(scope="module", autouse=True)
 def folders_of_a_passed_file_are_removed(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Each node reserves 64 MiB for its log, and pytest would keep hundreds of them: to the end of the run, and after any failure."""
-    base = tmp_path_factory.getbasetemp()
-    earlier, failures = set(base.iterdir()), request.session.testsfailed
-    yield
-    if request.session.testsfailed == failures:
-        for folder in set(base.iterdir()) - earlier - {base / SHARED}:
+    """Each node reserves 64 MiB for its log, and pytest would keep hundreds of them: to the end of the run, and after any failure.
+
+    The next file removes the folders, because pytest counts a failed teardown only after this fixture has ended."""
+    session, base = request.session, tmp_path_factory.getbasetemp()
+    failures, folders = session.stash.get(PREVIOUS_FILE, (0, set()))
+    if session.testsfailed == failures:
+        for folder in folders:
             shutil.rmtree(folder, ignore_errors=True)
+    earlier, failures = set(base.iterdir()), session.testsfailed
+    yield
+    session.stash[PREVIOUS_FILE] = failures, set(base.iterdir()) - earlier - {base / SHARED}
 
 
 @pytest.fixture
