@@ -8,7 +8,7 @@ import ssl
 import pytest
 
 from support.certificates import Authority, openssl
-from support.marks import LONG, long_cases
+from support.marks import LONG
 from support.node import Node
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -55,7 +55,7 @@ def start(node: Node, certificate, key) -> Node:
 
 
 @LONG
-@pytest.mark.parametrize("version", [*long_cases(ssl.TLSVersion.TLSv1_2), ssl.TLSVersion.TLSv1_3], ids=["TLS 1.2", "TLS 1.3"])
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["TLS 1.2", "TLS 1.3"])
 @pytest.mark.parametrize(
     "key",
     [

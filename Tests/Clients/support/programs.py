@@ -41,7 +41,7 @@ def conda(*packages: str) -> Path:
 
 
 def installed(*packages: str) -> Path | None:
-    """The same, but None without micromamba."""
+    """Installs the packages once and returns their prefix, or None if that needs micromamba and it is missing."""
     prefix = programs_folder() / "+".join(packages).replace("=", "-")
     # Several processes share the tests.
     with open(f"{prefix}.lock", "w") as lock:

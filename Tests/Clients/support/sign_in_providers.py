@@ -15,12 +15,12 @@ from pathlib import Path
 from typing import Any, Callable
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
-import pytest
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 from support.certificates import Authority
 from support.identity_provider import encoded
+from support.programs import skip
 
 # Status, headers, body.
 Reply = tuple[int, dict, bytes]
@@ -119,7 +119,11 @@ class MockProvider(Provider):
     """The package oidc-provider-mock."""
 
     def __init__(self, folder: Path) -> None:
-        self._app = pytest.importorskip("oidc_provider_mock", reason="it needs Python 3.10").app(require_nonce=True)
+        try:
+            import oidc_provider_mock
+        except ModuleNotFoundError:
+            skip("oidc-provider-mock is missing: it needs Python 3.10")
+        self._app = oidc_provider_mock.app(require_nonce=True)
         super().__init__(folder)
 
     def add_person(self, sub: str, **claims: Any) -> None:
