@@ -9,7 +9,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import STEPS, Turn, call, receive, register, rotation
-from support.marks import IS_LONG, LONG, sample
+from support.marks import LONG, sample
 from support.node import new_token
 from support.runner import running
 from support.stages import labels
@@ -60,8 +60,7 @@ def test_each_step_is_done_once_when_the_leader_is_killed(cluster: Cluster, name
 @pytest.mark.timeout(900)
 @LONG
 def test_each_secret_is_rotated_once_a_period_across_three_leaders(cluster: Cluster, tmp_path) -> None:
-    """With 1,000 secrets under `./Tests/run --long`."""
-    count, period = (1_000, 60) if IS_LONG else (30, 10)
+    count, period = 1_000, 60
     function, names = register(cluster.leader()), [f"periodic/{number}" for number in range(count)]
 
     def prepare(name: str) -> None:
@@ -90,5 +89,10 @@ def test_each_secret_is_rotated_once_a_period_across_three_leaders(cluster: Clus
         made = cluster.call("ListSecretVersionIds", {"SecretId": name, "IncludeDeprecated": True}).json["Versions"]
         periods = [int(version["CreatedDate"] // period) for version in made[1:]]
         assert len(periods) == len(set(periods)) > 1, (name, periods)
-        # A busy machine can take longer for an election than the short period lasts.
-        assert count < 1_000 or {first, first + 1, first + 2} <= set(periods), (name, periods)
+        # No period is skipped. On a busy machine a rotation may end in a later period than it began, so count from its end.
+        events = [event for event in rotation(cluster, name)["Events"] if event["Kind"] != "stepDone"]
+        pauses = [
+            started["Date"] // period - ended["Date"] // period
+            for ended, started in zip(events, events[1:]) if (ended["Kind"], started["Kind"]) == ("succeeded", "started")
+        ]
+        assert set(pauses) == {1}, (name, events)
