@@ -99,6 +99,10 @@ package final class SafetyChecker: WorldObserver {
     }
 
     private func checkLeader(_ core: RaftCore, _ effects: Effects, _ before: CoreGlance) throws(BrokenRule) {
+        // Checked at each step, because a client seldom reads in the short time in which a learner is ahead of its leader.
+        if core.isReadable, let other = core.membership.members.first(where: { $0 != core.id }) {
+            throw BrokenRule(rule: "V14 fresh reads", text: "the leader reads without a read index, while node \(other) may apply entries before it")
+        }
         guard before.role == .leader, before.term == core.term else {
             try elections.leads(core.id, core.term)
             return try commits.elected(core.term, firstIndex: core.firstIndex, termAt: core.term(at:))
