@@ -1,11 +1,9 @@
 """An answer depends on the sync of its log entry and of its audit record. Killing a node cannot show this, since the page cache survives."""
 from __future__ import annotations
 
-import subprocess
-from pathlib import Path
-
 import pytest
 
+from support.disk import failing_syncs
 from support.node import new_token, new_value
 from support.wire import Closed
 
@@ -14,9 +12,8 @@ pytestmark = pytest.mark.about("kernel", "audit")
 
 @pytest.mark.parametrize(("suffix", "operation"), [(".wal", "PutSecretValue"), (".records", "GetSecretValue")])
 def test_no_call_succeeds_while_its_sync_fails(make_node, tmp_path, suffix, operation):
-    library, trigger = tmp_path / "failing_sync.so", tmp_path / "trigger"
-    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, Path(__file__).parent / "support/failing_sync.c"], check=True)
-    node = make_node().start(environment={"LD_PRELOAD": str(library), "FAILING_SYNC_PATH": suffix, "FAILING_SYNC_TRIGGER": str(trigger)})
+    trigger = tmp_path / "trigger"
+    node = make_node().start(environment=failing_syncs(suffix, trigger))
     node.client().create_secret(Name="s", SecretString=new_value())
 
     def status():

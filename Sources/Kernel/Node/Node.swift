@@ -270,6 +270,12 @@ package final class Node: ReplicatedLog {
     /// See ``IdentityClaims/Reach/kept``. On the event loop.
     var keptIndex: UInt64 { min(driver.value.core.commit, driver.value.core.durableIndex).raw }
 
+    /// The core's commit index. Unlike the board's copy, it moves on while the state's disk hangs. On the event loop.
+    var commitIndex: UInt64 { driver.value.core.commit.raw }
+
+    /// Takes the node out of the consensus for the rest of the process. Requests fail at once from then on. On the event loop.
+    func stopConsensus() { driver.value.stop() }
+
     // MARK: Old keys
 
     /// The first entry that this node would send to another. On the event loop.
@@ -297,8 +303,8 @@ package final class Node: ReplicatedLog {
     package var commits: LatencyHistogram { book.commits }
     /// How long the log's disk took to make a group of entries durable.
     package var logSyncs: LatencyHistogram { log.syncs }
-    /// How long the log's disk has left the node waiting, in seconds.
-    package var diskSilence: Double { log.busySeconds }
+    /// How long the current write to the log or the state has taken, in seconds.
+    package var diskSilence: Double { max(log.busySeconds, applier.busySeconds) }
 
     // MARK: The disk
 

@@ -66,6 +66,10 @@ package struct DataDirectory: Sendable {
     package var knownNodesFile: String { path + "/nodes" }
     /// Whether the operator holds an upgrade, as this node has heard.
     package var upgradeHoldFile: String { path + "/upgrade-hold" }
+    /// Exists once the cluster has told this node that it is no longer a member.
+    package var removedMarkerFile: String { path + "/removed" }
+    /// Exists once this node has found that the leader's log contradicts an entry that it had committed.
+    package var logConflictFile: String { path + "/log-conflict" }
     /// Snapshot images, made here and on their way in.
     package var snapshotDirectory: String { path + "/snapshots" }
     /// The key of a node that has asked to join and has no answer yet.

@@ -182,6 +182,7 @@ struct NodeProcess {
             upgradeHoldFile: directory.upgradeHoldFile, listenHost: settings.peerHost, listenPort: settings.peerPort,
             peerAddress: settings.peerAdvertise, version: Release.version)
         configuration.keyringFile = directory.keyringFile
+        configuration.logConflictFile = directory.logConflictFile
         configuration.protocols = regions.protocols
         configuration.guests = regions.guests
         configuration.close = { closer.close($0) }

@@ -3,20 +3,25 @@ internal import AuditTrail
 internal import Node
 internal import Operator
 internal import Raft
+internal import State
 
 /// Whether a node can serve, and how its clock stands.
 extension OpsPages {
-    /// A leader or a follower of a leader that is heard can serve, once its API listens and unless its clock is off; without a majority nobody can.
+    /// A leader or a follower of a leader that is heard can serve, once its API listens, unless its clock is off or its state makes no
+    /// progress. Without a majority nobody can.
     var health: OpsResponder.Health {
         let facts = member.node.board.facts
         let role = "\(facts.role)"
         let isLed = facts.leader != nil && (facts.role == .leader || facts.role == .follower)
-        let canServe = isLed && api.isListening && member.node.clock.isPlausible && node.trail?.refusesCalls != true
+        let isDiskHanging = member.isDiskHanging
+        let canApply = !isDiskHanging && !member.node.applier.isInstalling
+        let canServe = isLed && canApply && api.isListening && member.node.clock.isPlausible && node.trail?.refusesCalls != true
         let verdict = member.node.clock.verdict
         let clock = verdict.isContradicted ? #","clock":"\#(verdict.rawValue)""# : ""
         let trail = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
+        let disk = isDiskHanging ? #","disk":"hangs""# : ""
         let (status, leader) = (canServe ? "ok" : "unavailable", facts.leader.map(\.description) ?? "null")
-        return OpsResponder.Health(canServe: canServe, line: #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)}"#)
+        return OpsResponder.Health(canServe: canServe, line: #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)\#(disk)}"#)
     }
 
     func addClocks(to page: inout MetricsPage) {

@@ -62,7 +62,7 @@ struct OpsPages: Sendable {
         page.add(
             "conclave_log_sync_duration_seconds", "What the disk took to make a group of log entries durable (fdatasync).",
             [(labels: [], reading: member.node.logSyncs.reading)])
-        page.add("conclave_log_busy_seconds", .gauge, "How long the log has waited for the disk; a few seconds mean that it hangs.", member.node.diskSilence)
+        page.add("conclave_log_busy_seconds", .gauge, "How long the log or the state has waited for the disk; a few seconds mean that it hangs.", member.node.diskSilence)
         if let free = member.node.freeByteCount { page.add("conclave_disk_free_bytes", .gauge, "Free bytes on the log's file system.", free) }
         page.add("conclave_disk_low", .gauge, "1 while too little space is free here, and writes are refused.", member.node.isDiskLow ? 1 : 0)
     }

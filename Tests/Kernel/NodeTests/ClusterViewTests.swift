@@ -36,6 +36,52 @@ struct ClusterViewTests {
         #expect(!view.hasMajority(of: [1, 3, 4].map(NodeID.init)))
     }
 
+    @Test("a removal needs an answering majority among the nodes that stay")
+    func removal() {
+        func obstacles(removing node: UInt64, answering: [UInt64], active: [UInt64], voters: [UInt64]? = nil) -> [UInt64] {
+            let all = answering.map { status($0, .follower, term: 5) }
+            let view = ClusterView(own: all[0], others: Array(all[1...]))
+            let voting = (voters ?? active).map(NodeID.init)
+            return view.failedNodes(blockingRemovalOf: NodeID(node), active: active.map(NodeID.init), voters: voting).map(\.raw)
+        }
+        #expect(obstacles(removing: 2, answering: [1, 2], active: [1, 2, 3]) == [3])
+        #expect(obstacles(removing: 3, answering: [1, 2], active: [1, 2, 3]) == [])
+        #expect(obstacles(removing: 2, answering: [1, 2, 3], active: [1, 2, 3]) == [])
+        #expect(obstacles(removing: 3, answering: [1, 2, 3], active: [1, 2, 3, 4, 5]) == [4, 5])
+        #expect(obstacles(removing: 2, answering: [1, 2, 4], active: [1, 2, 3, 4], voters: [1, 2, 3]) == [], "node 4 gets a vote")
+        #expect(obstacles(removing: 2, answering: [1, 2], active: [1, 2, 3], voters: [1, 2]) == [], "node 3 gets none")
+        #expect(obstacles(removing: 1, answering: [1], active: [1, 2], voters: [1]) == [2])
+        #expect(obstacles(removing: 4, answering: [1, 2, 3], active: [1, 4, 5], voters: [1, 2, 3, 4, 5]) == [], "node 4 is dead")
+    }
+
+    @Test("a node whose disk hangs cannot make up the majority, and one that another node hears is not dead")
+    func doubtfulRemovals() {
+        let ids = [1, 2, 3].map(NodeID.init)
+        let leader = status(1, .leader, term: 5, leader: 1)
+        var third = status(3, .follower, term: 5)
+        third.isDiskHanging = true
+        let hanging = ClusterView(own: leader, others: [status(2, .follower, term: 5), third])
+        #expect(hanging.failedNodes(blockingRemovalOf: NodeID(2), active: ids, voters: ids) == [NodeID(3)])
+        #expect(hanging.failedNodes(blockingRemovalOf: NodeID(3), active: ids, voters: ids) == [])
+
+        let five = (1...5).map(NodeID.init)
+        third.isDiskHanging = nil
+        third.heard = [1, 2]
+        let cut = ClusterView(own: leader, others: [third])
+        #expect(cut.failedNodes(blockingRemovalOf: NodeID(2), active: five, voters: five) == [NodeID(4), NodeID(5)])
+    }
+
+    @Test("a node with a log conflict answers, but is no part of a majority")
+    func conflict() {
+        var out = status(3, .follower, term: 5)
+        out.conflictIndex = 7
+        let view = ClusterView(own: status(1, .leader, term: 5, leader: 1), others: [status(2, .follower, term: 5), out])
+        let all = [1, 2, 3].map(NodeID.init)
+        #expect(view.toleratedLosses(of: all) == 0)
+        #expect(view.failedNodes(blockingRemovalOf: NodeID(2), active: all, voters: all) == [NodeID(3)])
+        #expect(view.failedNodes(blockingRemovalOf: NodeID(3), active: all, voters: all) == [])
+    }
+
     @Test("a node is silent when a majority answers and none of it hears the node")
     func silence() {
         func isSilent(_ heard: [UInt64]?..., voters: [UInt64] = [1, 2, 3]) -> Bool {

@@ -23,9 +23,37 @@ struct ClusterFindingsTests {
     @Test func `a healthy cluster has none`() { #expect(findings() == []) }
 
     @Test func `a cluster that cannot serve is critical`() {
-        #expect(findings { $0.health = .noQuorum } == ["critical no-majority"])
-        #expect(findings { $0.leader = nil } == ["critical no-leader"])
+        func loseLeader(_ status: inout ClusterStatus, health: ClusterStatus.Health) {
+            status.health = health
+            status.leader = nil
+            for index in status.nodes.indices { status.nodes[index].leader = nil }
+        }
+        #expect(findings { loseLeader(&$0, health: .noQuorum) } == ["critical no-majority"])
+        #expect(findings { loseLeader(&$0, health: .degraded) } == ["critical no-leader"])
         #expect(findings { $0.toleratedLosses = 0 } == ["advice no-spare-node"])
+    }
+
+    @Test func `a node that is cut off from the leader claims no outage while another follows it`() {
+        let found = findings {
+            $0.node = 2
+            $0.leader = nil
+            $0.nodes[0].role = "unreachable"
+            $0.nodes[0].leader = nil
+            $0.nodes[1].leader = nil
+        }
+        #expect(found == ["warning node-unreachable"])
+    }
+
+    @Test func `a node that follows a leader claims no outage, however few others it reaches`() {
+        #expect(findings { $0.health = .noQuorum } == [])
+    }
+
+    @Test func `a node with a log conflict is not said to catch up by itself`() {
+        let found = findings {
+            $0.nodes[1].conflictIndex = 90
+            $0.nodes[1].applied = 95
+        }
+        #expect(found == ["critical log-conflict"])
     }
 
     @Test func `each fault of a node has its finding`() {

@@ -2,6 +2,7 @@
 extension RaftCore {
     mutating func receiveAppend(_ append: Append, from node: NodeID) {
         guard follow(node), installing == nil else { return }
+        if let index = conflictWithCommitted(append) { return fail(.committedEntryRewritten(index)) }
         let previous = append.previous
         guard previous.index >= commit else {
             // Committed entries are the leader's too (paper §5.4, Leader Completeness): say how far they go.
@@ -20,6 +21,14 @@ extension RaftCore {
         retireIfAbsent(from: append.entries)
         repairIsDone()
         acknowledge(.matched(matched), epoch: append.epoch, to: node)
+    }
+
+    /// The first index at which the leader's log contradicts an entry that is committed here. Leader Completeness rules that out, unless a
+    /// voter's disk went back in time.
+    private func conflictWithCommitted(_ append: Append) -> LogIndex? {
+        func conflicts(_ id: EntryID) -> Bool { id.index <= commit && (shape.term(at: id.index) ?? id.term) != id.term }
+        if conflicts(append.previous) { return append.previous.index }
+        return append.previous.index < commit ? append.entries.first { conflicts($0.id) }?.index : nil
     }
 
     /// Takes over what is not in the log yet. Only a real conflict cuts the log: a late message that holds less than the log does must

@@ -4,7 +4,7 @@ internal import Raft
 internal import State
 internal import Telemetry
 
-/// Feeds ``ClusterClock``, and keeps a node whose clock is wrong from leading.
+/// Feeds ``ClusterClock``, and keeps a node whose clock is wrong from campaigning.
 extension PeerDesk {
     /// What the desk remembers of clocks between two beats.
     struct ClockWatch {
@@ -12,7 +12,6 @@ extension PeerDesk {
         var distantPeers: Set<NodeID> = []
         /// What the log said last of this node's clock.
         var logged = ClockVerdict.confirmed
-        var isHandingOver = false
     }
 
     /// Clocks that differ by more are worth a line in the log, in milliseconds.
@@ -39,20 +38,8 @@ extension PeerDesk {
 
     /// At each beat.
     func watchClock() {
-        let facts = node.board.facts
-        node.clock.follow(facts.membership.membership)
-        let verdict = node.clock.verdict
-        log(verdict)
-        guard verdict == .wrong, facts.role == .leader, !clocks.isHandingOver, let successor = successorByClock else { return }
-        clocks.isHandingOver = true
-        node.transferLeadership(to: successor).assumeIsolated().whenComplete { [self] _ in clocks.isHandingOver = false }
-    }
-
-    /// The other voter with a confirmed clock that has applied most.
-    var successorByClock: NodeID? {
-        let (reports, voters) = (node.clock.reports, node.board.facts.membership.membership.voters)
-        let candidates = freshStatuses().filter { voters.contains(NodeID($0.id)) && reports[NodeID($0.id)]?.verdict == .confirmed }
-        return candidates.max { $0.applied < $1.applied }.map { NodeID($0.id) }
+        node.clock.follow(node.board.facts.membership.membership)
+        log(node.clock.verdict)
     }
 
     /// Whether the message, sent or received, would begin a campaign of this node although its clock is wrong. It is dropped, which Raft tolerates

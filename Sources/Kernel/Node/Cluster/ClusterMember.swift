@@ -26,6 +26,8 @@ package final class ClusterMember: Sendable {
         package var knownNodesFile: String
         /// Where ``UpgradeHold`` is kept for the next start.
         package var upgradeHoldFile: String
+        /// Where a ``LogConflict`` is kept for the next start.
+        package var logConflictFile: String?
         package var listenHost: String
         /// 0 lets the system choose.
         package var listenPort: Int
@@ -80,9 +82,7 @@ package final class ClusterMember: Sendable {
         self.fetchedKeys = fetchedKeys
         self.latest = latest
         self.node = node
-        endDiskWatch = DiskWatch.start(
-            logger, silence: { max(node.diskSilence, latest.secondsSinceBeat) },
-            changed: { latest.isDiskHanging.store($0 == .hangs, ordering: .relaxed) })
+        endDiskWatch = DiskWatch.start(watching: node, into: latest, logger)
         self.address = address
         self.desk = desk
         self.transport = transport
@@ -101,16 +101,17 @@ package final class ClusterMember: Sendable {
         fatal: @escaping @Sendable (String) -> Void, ended: @escaping @Sendable (String) -> Void
     ) async throws -> ClusterMember {
         let hashes = StateHashes()
+        let box = NIOLoopBoundBox.makeEmptyBox(valueType: PeerDesk.self, eventLoop: eventLoop)
         let listener = Node.Listener { reason in
             switch reason {
             case .retired(let generation):
                 ended("this node was removed from the cluster (membership generation \(generation)); its data may be deleted")
             case .storage(let fault): fatal("the log cannot be written (\(fault)); check the disk, then start the node again")
             case .violation(.unsupportedFeatureLevel): fatal(OpenedLog.newerLevel)
+            case .violation(.committedEntryRewritten(let index)): box.value?.record(LogConflict(index: index.raw))
             case .violation(let violation): fatal("the node found that its data contradicts the cluster's (\(violation)); replace this node")
             }
         }
-        let box = NIOLoopBoundBox.makeEmptyBox(valueType: PeerDesk.self, eventLoop: eventLoop)
         let node = try await Node.start(
             configuration.node, store: store, eventLoop: eventLoop, logger: logger, listener: listener, hashes: hashes, fatal: fatal
         ) { node in
@@ -186,6 +187,7 @@ package final class ClusterMember: Sendable {
 
     /// As ``DiskWatch`` has last seen it.
     package var isDiskHanging: Bool { latest.isDiskHanging.load(ordering: .relaxed) }
+    package var isDiskSlow: Bool { latest.isDiskSlow.load(ordering: .relaxed) }
 
     /// Asks a peer about the audit trails that it has, beside the messages of the core.
     package func askAboutCopies(_ peer: NodeID, _ question: ByteBuffer, seconds: Int64) async throws -> ByteBuffer {
@@ -278,6 +280,7 @@ final class LatestView: Sendable {
     /// When the node's event loop was last at work, by ``Telemetry/MonotonicClock``.
     private let beatAt = Atomic<UInt64>(MonotonicClock.nanoseconds)
     let isDiskHanging = Atomic(false)
+    let isDiskSlow = Atomic(false)
 
     func noteBeat() { beatAt.store(MonotonicClock.nanoseconds, ordering: .relaxed) }
     var secondsSinceBeat: Double { Double(MonotonicClock.nanoseconds &- beatAt.load(ordering: .relaxed)) / 1e9 }

@@ -31,9 +31,30 @@ package struct ClusterView: Sendable {
 
     /// How many of the voters that answer may fall silent before no majority is left; nil when there is none already.
     package func toleratedLosses(of voters: [NodeID]) -> Int? {
-        let answering = Set(all.map(\.id))
-        let spare = voters.count(where: { answering.contains($0.raw) }) - (voters.count / 2 + 1)
+        let spare = voters.count(where: isInConsensus) - (voters.count / 2 + 1)
         return spare < 0 ? nil : spare
+    }
+
+    /// The nodes that do not work, if removing `node` would leave no majority of working voters. Empty if the removal is safe.
+    ///
+    /// - Parameter active: The nodes that no operator has removed yet. Those without a vote count only if they work, since only then they get one.
+    package func failedNodes(blockingRemovalOf node: NodeID, active: [NodeID], voters: [NodeID]) -> [NodeID] {
+        let isHeardByOthers = status(of: node) == nil && others.contains { $0.heard?.contains(node.raw) == true }
+        // Removing a dead node never costs a vote.
+        guard isInConsensus(node) || isHeardByOthers, active.contains(node) else { return [] }
+        let remaining = active.filter { $0 != node }
+        let futureVoters = remaining.filter { voters.contains($0) || isWorking($0) }
+        return futureVoters.count(where: isWorking) > futureVoters.count / 2 ? [] : remaining.filter { !isWorking($0) }
+    }
+
+    private func status(of node: NodeID) -> NodeStatus? { all.first { $0.id == node.raw } }
+
+    private func isInConsensus(_ node: NodeID) -> Bool { status(of: node)?.isInConsensus == true }
+
+    /// Whether the node can acknowledge a write now.
+    private func isWorking(_ node: NodeID) -> Bool {
+        guard let status = status(of: node) else { return false }
+        return status.isInConsensus && status.isDiskHanging != true && status.role != "\(Role.recovering)"
     }
 
     /// Whether a node has fallen silent for a majority of the voters, and for everybody else who answers. One that does not tell whom it hears may

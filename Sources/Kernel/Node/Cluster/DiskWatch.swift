@@ -26,25 +26,28 @@ struct DiskWatch {
 
     /// Looks from a thread of its own: the few threads that tasks share may all hang in the state.
     ///
+    /// - Parameter latest: Where the thread notes whether the disk is slow or hangs.
     /// - Returns: What ends it.
-    static func start(
-        _ logger: Logger, silence: @escaping @Sendable () -> Double, changed: @escaping @Sendable (Event) -> Void
-    ) -> @Sendable () -> Void {
+    static func start(watching node: Node, into latest: LatestView, _ logger: Logger) -> @Sendable () -> Void {
         let end = WorkQueue<Never>(countMax: 0, byteCountMax: 0)
-        let thread = Mutex<WorkerThread?>(WorkerThread("disk watch") { run(until: end, logger, silence: silence, changed: changed) })
+        let thread = Mutex<WorkerThread?>(WorkerThread("disk watch") { run(until: end, node, latest, logger) })
         return {
             end.close()
             thread.withLock { $0.take() }?.join()
         }
     }
 
-    private static func run(until end: WorkQueue<Never>, _ logger: Logger, silence: () -> Double, changed: (Event) -> Void) {
+    private static func run(until end: WorkQueue<Never>, _ node: Node, _ latest: LatestView, _ logger: Logger) {
         var watch = DiskWatch()
+        var slowWrites = SlowWrites()
         while !end.takeAll(waiting: 1_000).isClosed {
-            guard let event = watch.look(silence: silence()) else { continue }
-            changed(event)
+            let writeSeconds = node.diskSilence
+            slowWrites.sample(writeSeconds)
+            latest.isDiskSlow.store(slowWrites.isDiskSlow, ordering: .relaxed)
+            guard let event = watch.look(silence: max(writeSeconds, latest.secondsSinceBeat)) else { continue }
+            latest.isDiskHanging.store(event == .hangs, ordering: .relaxed)
             switch event {
-            case .hangs: logger.error("the disk hangs; this node takes no part in the cluster until the disk works again")
+            case .hangs: logger.error("the disk hangs; this node serves no clients until the disk works again")
             case .worksAgain: logger.notice("the disk works again")
             }
         }

@@ -40,6 +40,13 @@ package struct NodeStatus: Codable, Sendable {
     package var audit: String?
     /// The ``AuditSwitch/index`` that the node follows, or 0. Nil if its own setting decides, as on every node before release 0.9.0.
     package var auditSwitchIndex: UInt64?
+    /// True while a write to the log or the state hangs, else nil.
+    package var isDiskHanging: Bool?
+    /// See ``LogConflict``. Nil if there is none.
+    package var conflictIndex: UInt64?
+
+    /// False for a node that answers questions, but neither votes nor stores entries.
+    var isInConsensus: Bool { conflictIndex == nil }
 
     func encode() -> [UInt8] {
         // Numbers, texts and arrays of them always encode.

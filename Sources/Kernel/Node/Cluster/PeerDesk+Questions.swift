@@ -43,31 +43,4 @@ extension PeerDesk {
         case nil: return node.eventLoop.makeSucceededFuture(PeerReply(status: PeerReply.noAnswer, body: ByteBuffer()))
         }
     }
-
-    func transferLeadership(to target: NodeID?) -> EventLoopFuture<String?> {
-        guard let leader = node.board.facts.leader else { return node.eventLoop.makeSucceededFuture("the cluster has no leader at the moment") }
-        if leader == node.id { return handOver(to: target) }
-        var body = ByteBuffer()
-        if let target { body.writeInteger(target.raw) }
-        return ask(leader, .transferLeadership, body).map { $0.readableBytes == 0 ? nil : String(buffer: $0) }
-            .flatMapErrorThrowing { error in "the leader, node \(leader), does not answer: \(error)" }
-    }
-
-    func handOver(to target: NodeID?) -> EventLoopFuture<String?> {
-        let wrong = node.clock.reports.filter { $0.value.verdict == .wrong }.keys
-        if let target, wrong.contains(target) { return node.eventLoop.makeSucceededFuture("the clock of node \(target) is wrong; set it first") }
-        return node.transferLeadership(to: target ?? (wrong.isEmpty ? nil : successorByClock)).map { outcome in
-            switch outcome {
-            case .done: nil
-            case .notLeader: "the leader has just changed; try again"
-            case .transferRefused(.alreadyLeader): nil
-            case .transferRefused(.notVoter(let id)): "node \(id) has no vote"
-            case .transferRefused(.notCaughtUp(let id)): "node \(id) has not caught up; try again later"
-            case .transferRefused(.noTarget): "there is no other voter that has caught up"
-            case .transferRefused(.replaced), .transferRefused(.targetRemoved), .unknown, .membershipRefused:
-                "another change of the cluster came first; look at the status and try again"
-            case .transferTimedOut: "the target did not take over in time; the old leader stays"
-            }
-        }
-    }
 }

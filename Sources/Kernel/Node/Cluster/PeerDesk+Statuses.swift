@@ -7,6 +7,7 @@ internal import NIOCore
 internal import PeerLinks
 internal import Raft
 internal import State
+internal import Synchronization
 
 /// Once a second each node tells every other how it stands, and with it that it alone speaks for itself, and where it is.
 extension PeerDesk {
@@ -17,7 +18,11 @@ extension PeerDesk {
     func status() -> NodeStatus {
         var status = NodeStatus(
             node.board.facts, id: node.id, diskFreeByteCount: node.freeByteCount, isDiskLow: node.isDiskLow,
-            certificateNotAfter: certificate?.notAfter ?? 0, version: configuration.version, stateHashes: hashes.all)
+            certificateNotAfter: certificate?.notAfter ?? 0, version: configuration.version,
+            stateHashes: hashes.all)
+        status.commit = node.commitIndex
+        status.isDiskHanging = latest.isDiskHanging.load(ordering: .relaxed) ? true : nil
+        status.conflictIndex = conflict?.index
         status.levelMax = configuration.node.raft.featureLevelMax
         status.upgradeHold = hold.latest
         status.rekeyedThrough = rekeyedThrough
@@ -116,10 +121,14 @@ extension PeerDesk {
     // MARK: What wants attention
 
     private func compareStates() {
+        // After a conflict the states differ, and this node's must be kept.
+        guard conflict == nil else { return }
         let voters = node.board.facts.membership.membership.allVoters
         let others = freshStatuses().filter { status in voters.contains { $0.raw == status.id } }.map(\.stateHashes)
         guard let index = hashes.divergence(from: others, voterCount: voters.count) else { return }
-        fatal("the state of this node differs from that of the majority at log index \(index); remove this node and join again with an empty data directory")
+        fatal(
+            "the state of this node differs from that of the majority at log index \(index); keep a copy of its data directory, which may have "
+                + "writes that the others lack, then remove this node and join again with an empty one")
     }
 }
 

@@ -46,6 +46,8 @@ final class PeerDesk: PeerSender {
     private var isChangingMembership = false
     private var replacementsRefused = 0
     private var isAnnouncing = false
+    var isHandingOver = false
+    var conflict: LogConflict?
     /// Changed by ``setHold(_:)`` and ``heardHold(_:)`` only.
     var hold: KeptHold
     var isRenewing = false
@@ -132,6 +134,7 @@ final class PeerDesk: PeerSender {
         peerAddress = configuration.peerAddress ?? address.port.flatMap { port in
             NodeAddress(host: configuration.listenHost, port: UInt16(port))
         }
+        restoreConflict()
         linkPeers()
         watchClock()
         let bound = NIOLoopBound(self, eventLoop: node.eventLoop)
@@ -152,10 +155,12 @@ final class PeerDesk: PeerSender {
         refreshRegistry()
         linkPeers()
         watchClock()
+        handOverIfUnfit()
         if node.board.facts.role == .leader { reconcileMembership() }
         followRekeying()
         guard beats % Self.beatsPerSecond == 0 else { return }
         exchangeStatuses()
+        guard conflict == nil else { return }
         announce()
         if node.clock.isPlausible { renewIfDue() }
     }

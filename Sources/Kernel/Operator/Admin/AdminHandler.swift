@@ -62,6 +62,8 @@ package struct AdminHandler: Sendable {
     private func answer(_ call: AdminCall) async -> Answer {
         do {
             return try await call.answer()
+        } catch ProposalFailure.stopping where node.member.lastView?.own.conflictIndex != nil {
+            return Answer(error: "this node stays out of the cluster, because its log conflicts with the leader's; conclave status says what to do")
         } catch let failure as ProposalFailure {
             OpenRecord.current?.add { $0 = $0.with(.unknown) }
             return Answer(error: "\(failure)")

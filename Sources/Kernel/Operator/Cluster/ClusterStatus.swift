@@ -36,6 +36,10 @@ package struct ClusterStatus: Sendable {
         var clock: String?
         /// True for an `unreachable` node that says that it waits for its keys; else nil.
         var sealed: Bool?
+        /// See ``NodeStatus/isDiskHanging``.
+        var diskHangs: Bool?
+        /// See ``NodeStatus/conflictIndex``.
+        var conflictIndex: UInt64?
     }
 
     var clusterID: String

@@ -31,11 +31,15 @@ enum ClusterTable {
     private static func remarks(_ status: ClusterStatus, _ flags: [StatusFlag]) -> String {
         UpgradeReport(status).summary + "\n"
             + outlook(status) + (status.keys?.sentence.map { $0 + "\n" } ?? "") + unrecorded(status.nodes) + clocks(status.nodes)
-            + sealed(status.nodes) + notices(flags, status) + (status.authorityRotation.map { $0.sentence + "\n" } ?? "")
+            + sealed(status.nodes) + hanging(status.nodes) + notices(flags, status) + (status.authorityRotation.map { $0.sentence + "\n" } ?? "")
     }
 
     private static func sealed(_ rows: [ClusterStatus.Row]) -> String {
         rows.filter { $0.sealed == true }.map { "Node \($0.id) waits for its keys. Run 'conclave operator open' on its machine.\n" }.joined()
+    }
+
+    private static func hanging(_ rows: [ClusterStatus.Row]) -> String {
+        rows.filter { $0.diskHangs == true }.map { "The disk of node \($0.id) hangs, so the node serves no clients.\n" }.joined()
     }
 
     private static func clocks(_ rows: [ClusterStatus.Row]) -> String {
@@ -69,6 +73,7 @@ enum ClusterTable {
         case "learner": "catching up"
         case "recovering": "repairs its log"
         case "retired": "removed"
+        case _ where row.conflictIndex != nil: "log conflict"
         // Candidates of either kind, and followers that have lost theirs.
         case _ where row.leader == nil: "looks for a leader"
         default: row.role

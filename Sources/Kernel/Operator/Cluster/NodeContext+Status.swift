@@ -29,7 +29,8 @@ extension NodeContext {
                 certificateDays: status.map { Int(($0.certificateNotAfter - now) / 86_400) }, version: status?.version ?? record.version,
                 levelMax: status?.levelMax,
                 state: record.state == .active ? "active" : "leaving", stateHash: hash?.hash, stateHashIndex: hash?.index, audit: status?.audit,
-                clock: view.clocks[record.id]?.verdict.rawValue, sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil)
+                clock: view.clocks[record.id]?.verdict.rawValue, sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil,
+                diskHangs: status?.isDiskHanging, conflictIndex: status?.conflictIndex)
         }
         let health = Self.health(view, voters, rows)
         let keys = try KeysReport(member, store: store, view)
@@ -46,7 +47,7 @@ extension NodeContext {
         guard let leader = view.leader else { return .degraded }
         let isWell = rows.allSatisfy { row in
             row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active" && (row.certificateDays ?? 99) >= 3
-                && row.audit != "failing" && row.clockVerdict?.isContradicted != true
+                && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true
         }
         return isWell && view.all.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
     }

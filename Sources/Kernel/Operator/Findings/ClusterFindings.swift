@@ -16,18 +16,20 @@ struct ClusterFindings {
     var all: [Finding] { service + status.nodes.flatMap(findings) + [clocks, keys, authority].compactMap { $0 } }
 
     /// What means that the cluster's condition is not known. `conclave status` shows these without waiting for their grace period.
-    var service: [Finding] { ([majority, upgrade] + status.nodes.map(absence)).compactMap { $0 } }
+    var service: [Finding] { ([majority, upgrade] + status.nodes.map(absence) + status.nodes.map(conflict)).compactMap { $0 } }
 
     private var majority: Finding? {
         let voters = status.nodes.filter(\.voter)
-        if status.health == .noQuorum {
-            let reached = voters.count(where: \.isAnswering)
+        // A leader steps down without a majority. So whoever follows one serves, also if this node cannot reach every voter.
+        let followers = status.nodes.filter { $0.leader != nil }
+        if status.health == .noQuorum, !followers.contains(where: { $0.id == status.node }) {
+            let reached = voters.count { $0.isAnswering && $0.conflictIndex == nil }
             return Finding(
                 "no-majority", .critical,
                 text: "Node \(status.node) reaches \(reached) of \(voters.count) voting nodes, so it refuses reads and writes.",
                 advice: "Start the other nodes, or repair the network. If they are lost for good: conclave cluster recover --help", grace: Self.grace)
         }
-        if status.leader == nil {
+        if status.leader == nil, followers.isEmpty {
             return Finding(
                 "no-leader", .critical, text: "A majority of the nodes answers, but no node leads, so reads and writes are refused.",
                 advice: "Fix the findings on disks and clocks, and check that every node reaches every other. The nodes then elect a leader.",
@@ -53,6 +55,20 @@ struct ClusterFindings {
             grace: Self.grace)
     }
 
+    private func conflict(_ row: ClusterStatus.Row) -> Finding? {
+        guard let index = row.conflictIndex else { return nil }
+        let next =
+            status.health == .noQuorum
+            ? "If no majority is left, then choose the node whose writes shall count, and run conclave cluster recover on it."
+            : "Then restore them, and replace the node."
+        return Finding(
+            "log-conflict", .critical, subject: "node \(row.id)",
+            text: "Node \(row.id) (\(row.peerAddress)) has confirmed writes, from log entry \(index) on, that the leader lacks. "
+                + "This happens when a data directory is put back from an older copy. The node stays out of the cluster.",
+            advice: "Keep the data directory of node \(row.id), and save those writes: "
+                + "conclave operator snapshot save FILE --local --data-dir ITS_DIRECTORY. \(next)")
+    }
+
     private func findings(of row: ClusterStatus.Row) -> [Finding] {
         var found: [Finding] = []
         func add(_ code: String, _ severity: Finding.Severity, _ text: String, advice: String, grace: Swift.Duration = .zero) {
@@ -64,7 +80,7 @@ struct ClusterFindings {
                 advice: "Start the nodes that do not answer.", grace: .seconds(15))
             return found
         }
-        if let applied = row.applied, applied < dueIndex {
+        if let applied = row.applied, applied < dueIndex, row.conflictIndex == nil {
             add(
                 "node-lagging", .warning, "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
                 advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.", grace: .seconds(4))

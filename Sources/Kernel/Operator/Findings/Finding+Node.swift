@@ -5,8 +5,15 @@ package import State
 extension Finding {
     static func diskHangs(on node: UInt64) -> Finding {
         Finding(
-            "disk-hangs", .critical, subject: "node \(node)", text: "The disk of node \(node) does not finish a write, so the node takes no part.",
+            "disk-hangs", .critical, subject: "node \(node)", text: "The disk of node \(node) does not finish a write, so the node serves no clients.",
             advice: "Repair the disk of node \(node). The node then returns by itself.")
+    }
+
+    static func diskSlow(on node: UInt64) -> Finding {
+        Finding(
+            "disk-slow", .warning, subject: "node \(node)",
+            text: "Within the last minute, at least five writes to the disk of node \(node) took more than a second each. Its clients wait for them.",
+            advice: "Check the disk of node \(node), and what else writes to it, for example with: iostat -x 1")
     }
 
     static func nodeStarting(_ node: UInt64) -> Finding {

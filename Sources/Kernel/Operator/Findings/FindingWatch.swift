@@ -19,6 +19,7 @@ package final class FindingWatch: Sendable {
         let now: @Sendable () -> Timestamp
         let isServing: @Sendable () -> Bool
         let isDiskHanging: @Sendable () -> Bool
+        var isDiskSlow: @Sendable () -> Bool = { false }
     }
 
     private struct Progress {
@@ -45,7 +46,7 @@ package final class FindingWatch: Sendable {
         let (member, commits) = (node.member, CommitHistory())
         let watched = Watched(
             id: member.node.id.raw, now: { member.node.clock.now }, isServing: { (try? node.services()) != nil },
-            isDiskHanging: { member.isDiskHanging })
+            isDiskHanging: { member.isDiskHanging }, isDiskSlow: { member.isDiskSlow })
         let kernel = [
             Check(name: "Nodes") { try await node.clusterFindings(commits) },
             Check(name: "Certificate") { certificate.findings(of: watched.id, at: watched.now()) },
@@ -76,7 +77,11 @@ package final class FindingWatch: Sendable {
 
     private func beginRound() {
         let isServing = node.isServing()
-        note((node.isDiskHanging() ? [.diskHangs(on: node.id)] : []) + (isServing ? [] : [.nodeStarting(node.id)]), by: "process")
+        var found: [Finding] = []
+        if node.isDiskHanging() { found.append(.diskHangs(on: node.id)) }
+        if node.isDiskSlow() { found.append(.diskSlow(on: node.id)) }
+        if !isServing { found.append(.nodeStarting(node.id)) }
+        note(found, by: "process")
         guard isServing else { return }
         for check in checks {
             let since = progress.withLock { progress in

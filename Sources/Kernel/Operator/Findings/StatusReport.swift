@@ -15,7 +15,9 @@ package struct StatusReport: Codable, Sendable {
         let nodesAnswering: Int
 
         init(_ status: ClusterStatus) {
-            (id, region, node, leader) = (status.clusterID, status.region, status.node, status.leader)
+            (id, region, node) = (status.clusterID, status.region, status.node)
+            // This node may be cut off from a leader that the others follow.
+            leader = status.leader ?? status.nodes.compactMap(\.leader).first
             (nodes, nodesAnswering) = (status.nodes.count, status.nodes.count(where: \.isAnswering))
         }
     }

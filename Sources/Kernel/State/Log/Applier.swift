@@ -92,6 +92,9 @@ package final class Applier: Sendable {
     private let isClosing = Atomic<Bool>(false)
     private let isStalledStorage = Atomic<Bool>(false)
     private let removableIndexStorage: Atomic<UInt64>
+    /// When the thread began to apply or commit what it is working on. Nil while it waits for work or installs an image.
+    private let busySince = Mutex<ContinuousClock.Instant?>(nil)
+    private let isInstallingStorage = Atomic<Bool>(false)
     private let thread = Mutex<WorkerThread?>(nil)
 
     /// Starts the thread.
@@ -147,6 +150,12 @@ package final class Applier: Sendable {
 
     /// Whether a full disk keeps the state from being written: nothing more should enter the log.
     package var isStalled: Bool { isStalledStorage.load(ordering: .relaxed) }
+
+    /// How long the thread has been working on one entry and its commit, in seconds. A disk that hangs gives no error.
+    package var busySeconds: Double { busySince.withLock { $0 }.map { (.now - $0) / .seconds(1) } ?? 0 }
+
+    /// Whether an image is replacing the state. That may take minutes on a sound disk, so ``busySeconds`` leaves it out.
+    package var isInstalling: Bool { isInstallingStorage.load(ordering: .relaxed) }
 
     /// Takes durable entries, in log order, from one thread.
     package func enqueue(_ entries: [Entry]) {
@@ -239,7 +248,16 @@ package final class Applier: Sendable {
     // MARK: For the thread
 
     /// Waits for entries; see `WorkQueue.takeAll`.
-    func take(waiting milliseconds: Int?) -> (elements: [Work], isClosed: Bool) { queue.takeAll(waiting: milliseconds) }
+    func take(waiting milliseconds: Int?) -> (elements: [Work], isClosed: Bool) {
+        busySince.withLock { $0 = nil }
+        defer { noteProgress() }
+        return queue.takeAll(waiting: milliseconds)
+    }
+    func noteProgress() { busySince.withLock { $0 = .now } }
+    func setInstalling(_ isInstalling: Bool) {
+        busySince.withLock { $0 = isInstalling ? nil : .now }
+        isInstallingStorage.store(isInstalling, ordering: .relaxed)
+    }
     /// - Parameter change: What was applied there, if readers do not see it yet.
     func didApply(_ index: UInt64, _ change: (mutation: Mutation, effects: CommandEffects)? = nil) {
         if let (mutation, effects) = change {

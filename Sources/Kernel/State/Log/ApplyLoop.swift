@@ -61,6 +61,7 @@ struct ApplyLoop: ~Copyable {
                 case .entry(let entry): try apply(entry)
                 case .install(let image): try install(image)
                 }
+                owner.noteProgress()
                 sinceAnnounced += 1
                 if waiting.isEmpty && owner.isAwaited || sinceAnnounced >= Self.entriesPerAnnouncement {
                     sinceAnnounced = 0
@@ -112,7 +113,9 @@ struct ApplyLoop: ~Copyable {
     private mutating func install(_ image: Applier.Image) throws {
         try commit()
         guard !isAbandoned else { return }
+        owner.setInstalling(true)
         let summary = try stateMachine.install(snapshot: image.path, willShow: owner.willShowImage)
+        owner.setInstalling(false)
         lastCommitted = summary.head.header.position.appliedIndex
         owner.setRemovableIndex(lastCommitted)
         owner.didApply(lastCommitted)

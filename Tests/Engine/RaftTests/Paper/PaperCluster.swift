@@ -13,6 +13,12 @@ struct PaperCluster {
 
     func core(_ node: UInt64) throws -> RaftCore { try scenario.node(NodeID(node)).core }
 
+    /// Hands a node a message that no correct cluster would send, past the scenario's checks.
+    func inject(_ message: Message) throws -> Effects {
+        var rng = FixedJitter(milliseconds: 0)
+        return try scenario.node(message.to).step(.message(message), now: scenario.clock, rng: &rng)
+    }
+
     /// The terms of the entries on a node's disk, from its first one on.
     func terms(_ node: UInt64) throws -> [UInt64] { try scenario.node(NodeID(node)).disk.entries.map(\.term.raw) }
 

@@ -72,6 +72,19 @@ struct PaperReplicationTests {
         #expect(try cluster.core(2).commit == LogIndex(2))
     }
 
+    @Test("§5.4: a follower halts if a leader's log contradicts a committed entry", arguments: [false, true])
+    func committedConflict(isInPrevious: Bool) throws {
+        let cluster = try PaperCluster("cluster 1 2 3\nlead 1\npropose 1 a b\nsettle\nrun 40")
+        #expect(try cluster.core(3).commit == LogIndex(3))
+        let other = EntryID(term: Term(2), index: LogIndex(2))
+        let append =
+            isInPrevious
+            ? Append(previous: other, entries: [], commit: .zero, epoch: 0)
+            : Append(previous: EntryID(term: Term(1), index: LogIndex(1)), entries: [Entry(id: other, body: .noop)], commit: .zero, epoch: 0)
+        let effects = try cluster.inject(Message(from: NodeID(2), to: NodeID(3), term: Term(2), payload: .append(append)))
+        #expect(effects.halt == .violation(.committedEntryRewritten(LogIndex(2))))
+    }
+
     @Test("Thesis §10.2: entries are sent without waiting for the answers to those before them")
     func pipelining() throws {
         let cluster = try PaperCluster("set appendBytes 1\ncluster 1 2 3\nlead 1\npropose 1 a bb ccc\nexpect in-flight 1->2 append 3")

@@ -22,6 +22,8 @@ export const answers = (node) => node.role !== "unreachable";
 
 export function nodeRole(node) {
   if (node.sealed) return ["Sealed", "bad"];
+  if (node.conflict_index !== undefined) return ["Log conflict", "bad"];
+  if (node.disk_hangs) return ["Disk hangs", "bad"];
   return ROLES[node.role] ?? (node.leader ? ["Follower"] : ["Looks for a leader", "warn"]);
 }
 

@@ -1,0 +1,65 @@
+internal import NIOCore
+internal import PeerLinks
+internal import Raft
+internal import Synchronization
+
+/// Moves the leadership: on an operator's request, and away from a node whose clock is wrong or whose disk hangs.
+extension PeerDesk {
+    /// The nodes that should not lead, each with the reason for an operator.
+    private var unfitNodes: [NodeID: String] {
+        var reasons: [NodeID: String] = [:]
+        for status in freshStatuses() where status.isDiskHanging == true {
+            reasons[NodeID(status.id)] = "the disk of node \(status.id) hangs; repair it first"
+        }
+        for (id, report) in node.clock.reports where report.verdict == .wrong {
+            reasons[id] = "the clock of node \(id) is wrong; set it first"
+        }
+        return reasons
+    }
+
+    /// Of the other voters with a confirmed clock and a working disk, the one that has applied most.
+    private var fitSuccessor: NodeID? {
+        let clocks = node.clock.reports
+        let voters = node.board.facts.membership.membership.voters
+        let candidates = freshStatuses().filter { status in
+            let id = NodeID(status.id)
+            return voters.contains(id) && clocks[id]?.verdict == .confirmed && status.isDiskHanging != true && status.isInConsensus
+        }
+        return candidates.max { $0.applied < $1.applied }.map { NodeID($0.id) }
+    }
+
+    /// Called at each beat. A node whose state hangs may still campaign and then hands over: its log may be the only one that can win.
+    func handOverIfUnfit() {
+        guard node.board.facts.role == .leader, !isHandingOver else { return }
+        guard node.clock.verdict == .wrong || latest.isDiskHanging.load(ordering: .relaxed), let successor = fitSuccessor else { return }
+        isHandingOver = true
+        node.transferLeadership(to: successor).assumeIsolated().whenComplete { [self] _ in isHandingOver = false }
+    }
+
+    func transferLeadership(to target: NodeID?) -> EventLoopFuture<String?> {
+        guard let leader = node.board.facts.leader else { return node.eventLoop.makeSucceededFuture("the cluster has no leader at the moment") }
+        if leader == node.id { return handOver(to: target) }
+        var body = ByteBuffer()
+        if let target { body.writeInteger(target.raw) }
+        return ask(leader, .transferLeadership, body).map { $0.readableBytes == 0 ? nil : String(buffer: $0) }
+            .flatMapErrorThrowing { error in "the leader, node \(leader), does not answer: \(error)" }
+    }
+
+    func handOver(to target: NodeID?) -> EventLoopFuture<String?> {
+        let unfit = unfitNodes
+        if let target, let reason = unfit[target] { return node.eventLoop.makeSucceededFuture(reason) }
+        return node.transferLeadership(to: target ?? (unfit.isEmpty ? nil : fitSuccessor)).map { outcome in
+            switch outcome {
+            case .done: nil
+            case .notLeader: "the leader has just changed; try again"
+            case .transferRefused(.alreadyLeader): nil
+            case .transferRefused(.notVoter(let id)): "node \(id) has no vote"
+            case .transferRefused(.notCaughtUp(let id)): "node \(id) has not caught up; try again later"
+            case .transferRefused(.noTarget): "there is no other voter that has caught up"
+            case .transferRefused(.replaced), .transferRefused(.targetRemoved), .unknown, .membershipRefused:
+                "another change of the cluster came first; look at the status and try again"
+            case .transferTimedOut: "the target did not take over in time; the old leader stays"
+            }
+        }
+    }
+}

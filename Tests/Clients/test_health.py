@@ -1,0 +1,134 @@
+"""A node that makes no progress is not healthy: its state hangs, its disk is slow, or its log conflicts with the leader's."""
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+
+from support import findings
+from support.cluster import Cluster
+from support.disk import failing_syncs
+from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
+from support.marks import LONG
+from support.node import START_SECONDS, new_name, new_value
+from support.operator import conclave, refusal
+from support.waiting import wait_for
+from test_bad_weather import copy, leads_when_asked
+from test_ops import is_healthy
+
+pytestmark = pytest.mark.about("kernel")
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    made = Cluster(tmp_path, options=WATCHED)
+    try:
+        yield made.start()
+    finally:
+        made.end()
+
+
+def restart(cluster: Cluster, node, environment: dict) -> None:
+    assert node.stop() == 0
+    node.start(same_port=True, environment=environment)
+    cluster.wait_until_healthy()
+
+
+def test_a_leader_whose_state_hangs_fails_health_and_hands_over(cluster, tmp_path):
+    _, (node, other) = cluster.leader_and_others()
+    number, trigger, name = cluster.number(node), tmp_path / "trigger", new_name()
+    restart(cluster, node, failing_syncs("state/data.mdb", trigger, seconds=600))
+    wait_for(lambda: leads_when_asked(cluster, node, number), START_SECONDS, "the node to lead")
+    assert is_healthy(node)
+
+    trigger.touch()
+    other.client().create_secret(Name=name, SecretString=new_value())
+    assert wait_for_finding(node, "disk-hangs", f"node {number}")["severity"] == "critical"
+    assert not is_healthy(node)
+    wait_for(lambda: cluster.leader() is not node, START_SECONDS, "another leader", every=0.2)
+    value = new_value()
+    other.client().put_secret_value(SecretId=name, SecretString=value)
+    assert findings.shown(other, "disk-hangs", f"node {number}")
+    table = conclave("cluster", "status", "--data-dir", other.data, "--format", "json")
+    assert table.returncode == 1 and next(row for row in json.loads(table.stdout)["nodes"] if row["id"] == number)["lag"] > 0
+    assert "hangs" in refusal(conclave("cluster", "transfer-leader", "--to", number, "--data-dir", other.data))
+
+    trigger.unlink()
+    wait_for_no_finding(node, "disk-hangs")
+    assert is_healthy(node) and node.client().get_secret_value(SecretId=name)["SecretString"] == value
+
+
+@LONG
+def test_a_slow_disk_is_a_finding(cluster, tmp_path):
+    leader, (node, _) = cluster.leader_and_others()
+    number, trigger = cluster.number(node), tmp_path / "trigger"
+    restart(cluster, node, failing_syncs(".wal", trigger, seconds=3))
+    trigger.touch()
+
+    def is_reported_under_writes() -> bool:
+        leader.client().create_secret(Name=new_name())
+        return bool(findings.shown(leader, "disk-slow"))
+
+    wait_for(is_reported_under_writes, 60, "the finding", every=0.5)
+    assert [(finding["subject"], finding["severity"]) for finding in findings.shown(leader, "disk-slow")] == [(f"node {number}", "warning")]
+
+
+def lose_a_confirmed_write(cluster: Cluster, name: str) -> tuple:
+    """Only the first node has the secret afterwards, because the third gets an older directory back. Returns the first node and its id."""
+    first, second, third = cluster.nodes
+    number = cluster.number(first)
+    assert third.stop() == 0
+    older = copy(third.data, cluster.directory / "older")
+    third.start(same_port=True)
+    cluster.wait_until_healthy()
+    assert second.stop() == 0
+    secret = {"Name": name, "SecretString": "confirmed", "ClientRequestToken": name}
+    wait_for(lambda: first.call("CreateSecret", secret).status == 200, START_SECONDS, "the write")
+    third.kill()
+    assert first.stop() == 0
+    shutil.rmtree(third.data)
+    copy(older, third.data)
+    for node in (second, third):
+        node.start(same_port=True, wait=False)
+    second.wait_until_serving()
+    second.client().create_secret(Name=new_name())
+    first.start(same_port=True, wait=False)
+    return first, number
+
+
+def test_a_node_whose_confirmed_write_the_others_have_lost_stays_out_and_keeps_it(cluster, tmp_path):
+    name, snapshot = new_name(), tmp_path / "kept"
+    first, number = lose_a_confirmed_write(cluster, name)
+    second = cluster.nodes[1]
+    finding = wait_for_finding(second, "log-conflict", f"node {number}")
+    assert finding["severity"] == "critical" and f"Keep the data directory of node {number}" in finding["advice"]
+    assert not is_healthy(first)
+    assert "No further node may be lost" in conclave("cluster", "status", "--data-dir", second.data).stdout
+
+    # Without the others, the node can only know it from its disk.
+    for node in cluster.nodes:
+        node.kill()
+    first.start(same_port=True)
+    assert findings.shown(first, "log-conflict") and first.call("GetSecretValue", {"SecretId": name}).status == 503
+    for node in cluster.nodes[1:]:
+        node.start(same_port=True, wait=False)
+    second.wait_until_serving()
+
+    for command in (["save", snapshot, "--local", "--data-dir", first.data], ["restore-secret", name, "--from", snapshot, "--data-dir", second.data]):
+        done = conclave("operator", "snapshot", *command)
+        assert done.returncode == 0, done.stderr
+    assert second.client().get_secret_value(SecretId=name)["SecretString"] == "confirmed"
+    assert conclave("cluster", "remove", "--node", number, "--data-dir", second.data).returncode == 0
+    wait_for(lambda: not first.is_running, START_SECONDS, "the removed node to end")
+
+
+@LONG
+def test_a_cluster_can_be_recovered_from_the_node_with_the_conflict(cluster):
+    name = new_name()
+    first, number = lose_a_confirmed_write(cluster, name)
+    wait_for_finding(first, "log-conflict", f"node {number}")
+    cluster.end()
+    done = conclave("cluster", "recover", "--accept-data-loss", "--data-dir", first.data)
+    assert done.returncode == 0, done.stderr
+    assert first.start(same_port=True).client().get_secret_value(SecretId=name)["SecretString"] == "confirmed"
