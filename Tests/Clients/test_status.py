@@ -171,15 +171,14 @@ def test_sealed_nodes_leave_no_majority(cluster):
 
 
 @LONG
-def test_a_node_that_is_down_holds_up_rotations_and_a_removal(cluster):
+def test_a_node_that_is_down_holds_up_rotations(cluster):
     """The last test of this cluster, which loses a node by it."""
     leader, (leaving, down) = cluster.leader_and_others()
-    number, subject = cluster.number(leaving), f"node {cluster.number(down)}"
+    subject = f"node {cluster.number(down)}"
     down.kill()
     said(operator(leader, "rotate-keys", "--no-wait"))
     said(operator(leader, "rotate-authority", "--no-wait"))
     assert wait_for_finding(leader, "no-spare-node")["severity"] == "advice"
-    assert "counts as a voter" in conclave("cluster", "remove", "--node", number, "--data-dir", leader.data).stderr
 
     unreachable = wait_for_finding(leader, "node-unreachable", subject)
     assert set(unreachable) == {"code", "severity", "subject", "since", "text", "advice"}
@@ -187,17 +186,15 @@ def test_a_node_that_is_down_holds_up_rotations_and_a_removal(cluster):
     assert timedelta() < datetime.now(timezone.utc) - datetime.fromisoformat(unreachable["since"].replace("Z", "+00:00")) < timedelta(minutes=2)
     stuck = ["key-rotation-stuck", "authority-rotation-stuck"]
     assert all(subject in wait_for_finding(leader, code)["text"] for code in stuck)
-    wait_for_finding(leader, "node-leaving", f"node {number}")
     table = conclave("cluster", "status", "--data-dir", leader.data)
     assert table.returncode == 1 and re.search(r"findings need attention \(.*node-unreachable.*\)\. Run 'conclave status'", table.stdout)
 
     down.start(same_port=True)
-    for code in ["node-unreachable", "node-leaving", *stuck]:
+    for code in ["node-unreachable", *stuck]:
         wait_for_no_finding(leader, code)
     follow(wait_for_finding(leader, "authority-rotation-unfinished"))
     wait_for_no_finding(leader, "authority-rotation-unfinished")
-    cluster.nodes.remove(leaving)
-    leaving.end()
+    cluster.remove(leaving)
     assert "conclave cluster token create" in follow(wait_for_finding(leader, "no-spare-node"))
     cluster.join()
     wait_for_no_finding(leader, "no-spare-node")

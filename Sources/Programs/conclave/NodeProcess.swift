@@ -24,6 +24,9 @@ internal import State
 internal import TLS
 internal import Telemetry
 
+internal import struct Raft.Membership
+internal import struct Raft.NodeID
+
 /// A node from its start to its stop.
 struct NodeProcess {
     private let settings: ServeSettings
@@ -88,7 +91,11 @@ struct NodeProcess {
         try await run(node, identity, audit, work, process)
         await member.close()
         if process.stopCause == .closed { try Closing.startAnew() }
-        if case .node = process.stopCause { try makeRoomForNextNode() }
+        if case .node = process.stopCause {
+            // Best effort: without the file, the other nodes tell it again at its next start.
+            if try store.node(identity.node)?.state != .active { try? TextFile.write("", to: directory.removedMarkerFile) }
+            try makeRoomForNextNode()
+        }
         logger.notice("stopped")
     }
 
@@ -172,7 +179,7 @@ struct NodeProcess {
         _ data: NodeData, _ identity: NodeIdentity, _ regions: RegionListener, _ trail: Trail?, _ closer: NodeCloser, on eventLoop: any EventLoop,
         _ process: ProcessEvents
     ) async throws -> ClusterMember {
-        if let own = try data.store.node(identity.node), own.state != .active {
+        if let own = try data.store.node(identity.node), own.state != .active, try !mayStillVote(identity.node, data.store) {
             try makeRoomForNextNode()
             throw CommandFailure(
                 description: "node \(identity.node) was removed from the cluster and cannot come back; join again with an empty data directory")
@@ -204,6 +211,12 @@ struct NodeProcess {
         }
     }
 
+    /// A removed node votes until the membership has changed, and the others may need its vote for that very change.
+    private func mayStillVote(_ node: NodeID, _ store: StateStore) throws -> Bool {
+        guard !PrivateFile.exists(directory.removedMarkerFile), let stored = try store.committedMembership() else { return false }
+        return Membership(encoded: stored.encoded)?.contains(node) == true
+    }
+
     /// After the node's removal. Under the Helm chart nobody empties its volume by hand, and the cluster may grow again.
     private func makeRoomForNextNode() throws {
         guard try ChartPlan.given() != nil else { return }
@@ -231,12 +244,18 @@ struct NodeProcess {
     }
 
     /// What the API's certificate is issued from; a node that has just joined waits until it has caught up with its own admission, as earlier
-    /// entries may name an authority that was dropped. Nil when the node is to stop before.
+    /// entries may name an authority that was dropped. Nil when the node is to stop before, as a removed node always is.
     private func clusterRecord(_ store: StateStore, with identity: NodeIdentity, _ process: ProcessEvents) async throws -> ClusterRecord? {
         var isSaid = false
         while !process.isStopping {
-            if try store.node(identity.node) != nil, let record = try store.clusterRecord() { return record }
-            if !isSaid { logger.notice("catching up with the cluster before clients are served") }
+            let own = try store.node(identity.node)
+            if own?.state == .active, let record = try store.clusterRecord() { return record }
+            if !isSaid {
+                logger.notice(
+                    own == nil
+                        ? "catching up with the cluster before clients are served"
+                        : "this node is being removed; it serves no clients, and votes until the removal is complete")
+            }
             isSaid = true
             try await Task.sleep(for: .milliseconds(50))
         }

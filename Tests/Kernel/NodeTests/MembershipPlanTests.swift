@@ -57,6 +57,29 @@ struct MembershipPlanTests {
         #expect(MembershipPlan.next(membership([1, 2], learners: [3]), nodes(active: [1, 2], removed: [3])) == .remove(NodeID(3)))
     }
 
+    @Test("a removed node that is dead leaves before one that answers, and a learner that answers is preferred")
+    func silentFirst() {
+        let registry = nodes(active: [1], removed: [2, 3])
+        #expect(MembershipPlan.next(membership([1, 2, 3]), registry, silent: [NodeID(3)]) == .remove(NodeID(3)))
+        let growing = membership([1], learners: [2, 3])
+        #expect(MembershipPlan.next(growing, nodes(active: [1, 2, 3]), silent: [NodeID(2)]) == .promote(NodeID(3)))
+    }
+
+    @Test("no change is begun that would leave no answering majority")
+    func keepsMajority() {
+        let registry = nodes(active: [1, 3], removed: [2])
+        let dead: Set = [NodeID(3)]
+        #expect(MembershipPlan.next(membership([1, 2, 3]), registry, silent: dead) == nil)
+        #expect(MembershipPlan.next(membership([1, 2], learners: [3]), registry, silent: dead) == .remove(NodeID(2)))
+        let joined = nodes(active: [1, 3, 4], removed: [2])
+        #expect(MembershipPlan.next(membership([1, 2, 3], learners: [4]), joined, silent: dead) == .replace(NodeID(2), by: NodeID(4)))
+    }
+
+    @Test("a leader whose state is behind its log does not remove a member that it has not heard of")
+    func staleRegistry() {
+        #expect(MembershipPlan.next(membership([1, 2, 3, 4]), nodes(active: [1, 2, 3])) == nil)
+    }
+
     @Test("nothing is begun while the cluster is between two memberships")
     func joint() {
         #expect(MembershipPlan.next(membership([1, 2], outgoing: [1]), nodes(active: [1, 2, 3])) == nil)

@@ -9,25 +9,36 @@ internal import State
 enum MembershipPlan {
     /// - Parameters:
     ///   - membership: The newest committed one.
+    ///   - silent: The nodes that do not answer. They leave first, since that may give the majority for the other removals.
     ///   - insistsOnReplacement: Wait with the removal of a voter until a learner can take its place in the same change.
     ///   - level: See ``level(_:known:isHeld:)``.
     /// - Returns: Nil when there is nothing to do.
     static func next(
-        _ membership: Membership, _ nodes: [NodeRecord], insistsOnReplacement: Bool = true, level: FeatureLevel = .v0_1
+        _ membership: Membership, _ nodes: [NodeRecord], silent: Set<NodeID> = [], insistsOnReplacement: Bool = true,
+        level: FeatureLevel = .v0_1
     ) -> MembershipChange? {
         guard !membership.isJoint else { return nil }
+        // The registry keeps removed nodes. If it lacks a member, this node's state is behind its log.
+        guard Set(nodes.map(\.id)).isSuperset(of: membership.members) else { return nil }
         let active = nodes.filter { $0.state == .active }.map(\.id)
         let newcomers = active.filter { !membership.contains($0) }
         if !newcomers.isEmpty { return .with { $0.addLearners = newcomers } }
         let removed = membership.members.filter { !active.contains($0) }
         let learners = membership.learners.filter(active.contains)
-        if let old = removed.first(where: membership.isVoter) {
-            // One joint change: the new node votes in the place of the old one.
-            if let new = learners.first, insistsOnReplacement { return .replace(old, by: new) }
-            return .remove(old)
+        let learner = learners.first { !silent.contains($0) } ?? learners.first
+        // The core checks the new majority too, but a new leader takes every node for reachable during its first election timeout.
+        func hasAnsweringMajority(_ voters: [NodeID], without old: NodeID) -> Bool {
+            let remaining = voters.filter { $0 != old }
+            return remaining.count { !silent.contains($0) } > remaining.count / 2
         }
-        if let old = removed.first { return .remove(old) }
-        if let new = learners.first { return .promote(new) }
+        let removedVoters = removed.filter(membership.isVoter)
+        if let old = removedVoters.first(where: silent.contains) ?? removedVoters.first {
+            // One joint change: the new node votes in the place of the old one.
+            if let new = learner, insistsOnReplacement, hasAnsweringMajority(membership.voters + [new], without: old) { return .replace(old, by: new) }
+            if hasAnsweringMajority(membership.voters, without: old) { return .remove(old) }
+        }
+        if let old = removed.first(where: { !membership.isVoter($0) }) { return .remove(old) }
+        if let new = learner { return .promote(new) }
         if membership.featureLevel < level.rawValue { return .raiseFeatureLevel(to: level.rawValue) }
         return nil
     }

@@ -249,8 +249,10 @@ final class PeerDesk: PeerSender {
     private func reconcileMembership() {
         let record = node.board.facts.membership
         let insists = replacementsRefused < Self.replacementsMax
+        let answering = freshStatuses().filter(\.isInConsensus).map { NodeID($0.id) }
+        let silent = Set(linked.keys).subtracting(answering)
         guard !isChangingMembership,
-            let change = MembershipPlan.next(record.membership, nodes, insistsOnReplacement: insists, level: wantedLevel)
+            let change = MembershipPlan.next(record.membership, nodes, silent: silent, insistsOnReplacement: insists, level: wantedLevel)
         else { return }
         isChangingMembership = true
         let isOwnRemoval = change.remove.contains(node.id)

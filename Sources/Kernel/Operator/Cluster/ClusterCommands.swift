@@ -137,7 +137,8 @@ extension ClusterCommands {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a node from the cluster permanently.",
             discussion: """
-                A leader transfers the leadership first. A removed node cannot rejoin under its old identity.
+                A leader transfers the leadership first. A removed node cannot rejoin under its old identity. The command \
+                refuses if no majority of the remaining nodes answers.
 
                 Example:
                   conclave cluster remove --node 3 --data-dir /var/lib/conclave

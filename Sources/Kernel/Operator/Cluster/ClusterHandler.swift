@@ -92,8 +92,11 @@ struct ClusterHandler: Sendable {
 
     /// Returns when the node has left the membership, or can only leave later; for this node itself when it is certain to leave.
     private func remove(_ id: NodeID) async throws -> Answer {
+        if let refusal = try await refusal(toRemove: id) { return Answer(error: refusal) }
         var report = RemovalReport()
         for observer in observers { report.warnings += try await observer.prepareRemoval(of: id.raw) }
+        // The observers may take many seconds, in which another node can fail or be removed.
+        if let refusal = try await refusal(toRemove: id) { return Answer(error: refusal) }
         let outcome = try await member.change(.cluster(.removeNode(id)))
         guard case .done = outcome else { return Answer(error: "node \(id) cannot be removed: \(Self.reason(outcome))") }
         // This node ends as soon as it has left, and could not answer any more.
@@ -102,8 +105,22 @@ struct ClusterHandler: Sendable {
             if !member.node.board.facts.membership.membership.contains(id) { return Answer(json: report) }
             try await Task.sleep(for: .milliseconds(50))
         }
-        let problem = "node \(id) is removed, but counts as a voter until enough of the other nodes answer; start them"
+        let problem =
+            "node \(id) is removed permanently, but counts as a voter until enough of the other nodes answer; "
+            + "keep it running, and start or remove those that do not answer"
         return Answer(error: ([problem] + report.warnings).joined(separator: ". "))
+    }
+
+    /// Why the removal would cost the majority, or nil. The consensus core checks this too, but by then the registry has removed the node permanently.
+    private func refusal(toRemove id: NodeID) async throws -> String? {
+        try await member.catchUp()
+        let view = try await member.look()
+        let active = try node.store.nodes().filter { $0.state == .active }.map(\.id)
+        let voters = member.node.board.facts.membership.membership.allVoters
+        let failed = view.failedNodes(blockingRemovalOf: id, active: active, voters: voters)
+        guard !failed.isEmpty else { return nil }
+        let names = ClusterFindings.names(failed.map(\.raw))
+        return "node \(id) is not removed: it answers, and the cluster would have no majority without it; first bring back or remove \(names)"
     }
 
     private static func reason(_ outcome: Outcome) -> String {

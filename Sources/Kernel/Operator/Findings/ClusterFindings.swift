@@ -77,7 +77,7 @@ struct ClusterFindings {
         guard row.state == "active" else {
             add(
                 "node-leaving", .warning, "Node \(row.id) is removed, but counts as a voter until enough of the other nodes answer.",
-                advice: "Start the nodes that do not answer.", grace: .seconds(15))
+                advice: "Start the nodes that do not answer, or remove those that are lost.", grace: .seconds(15))
             return found
         }
         if let applied = row.applied, applied < dueIndex, row.conflictIndex == nil {
@@ -163,7 +163,7 @@ struct ClusterFindings {
         return absent.isEmpty ? nil : Self.names(absent)
     }
 
-    private static func names(_ ids: [UInt64]) -> String { (ids.count == 1 ? "node " : "nodes ") + ids.map { "\($0)" }.joined(separator: ", ") }
+    static func names(_ ids: [UInt64]) -> String { (ids.count == 1 ? "node " : "nodes ") + ids.map { "\($0)" }.joined(separator: ", ") }
 }
 
 extension ClusterStatus.Row {
