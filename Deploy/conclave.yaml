@@ -54,9 +54,9 @@ data-dir: /var/lib/conclave
 # Health and metrics, without TLS: keep it inside.
 #ops-listen: 127.0.0.1:9100
 
-# ---- Joining a cluster: counts at the first start only
+# ---- Joining a cluster
 
-# Addresses (peer-advertise) of nodes that are members.
+# Addresses (peer-advertise) of nodes that are members. A member looks for its peers there if they have moved.
 #join: [node-1.example.org:8444, node-2.example.org:8444]
 
 # The token of `conclave cluster token create`. Only the service and root may read the file.

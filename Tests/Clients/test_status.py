@@ -202,7 +202,7 @@ def test_a_node_that_is_down_holds_up_rotations(cluster):
 
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 @LONG
-def test_a_full_disk_keeps_a_node_from_renewing_its_certificate(tmp_path):
+def test_a_node_whose_full_disk_prevents_a_renewal_extends_its_certificate(tmp_path):
     with small_file_system(tmp_path / "disk", 400) as disk:
         node = Node(tmp_path, data=disk / "data", options=WATCHED, log_level="info")
         node.init()
@@ -213,10 +213,11 @@ def test_a_full_disk_keeps_a_node_from_renewing_its_certificate(tmp_path):
                 os.posix_fallocate(ballast.fileno(), 0, space.f_bavail * space.f_frsize - (240 << 20))
             assert wait_for_finding(node, "disk-low", "node 1")["severity"] == "critical"
             jump(node, 28)
-            wait_for_finding(node, "node-certificate-expiring", "node 1")
+            wait_for(lambda: "the node certificate is extended" in node.log.read_text(), 30, "the extension")
+            assert not findings.shown(node, "node-certificate-expiring")
             (disk / "ballast").unlink()
             wait_for_no_finding(node, "disk-low")
-            wait_for_no_finding(node, "node-certificate-expiring")
+            wait_for(lambda: "the node certificate is renewed" in node.log.read_text(), 30, "the renewal")
         finally:
             node.kill()
 

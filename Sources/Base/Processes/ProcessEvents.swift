@@ -30,6 +30,9 @@ package final class ProcessEvents: @unchecked Sendable {
         continuation.yield(.stop)
     }
 
+    /// Sends ``Event/hour`` now, for hourly work that cannot wait.
+    package func runHourlyWork() { continuation.yield(.hour) }
+
     /// Nil until the stop is asked for.
     package var stopCause: StopCause? { firstCause.withLock { $0 } }
     package var isStopping: Bool { stopCause != nil }

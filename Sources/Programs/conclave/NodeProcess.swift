@@ -190,6 +190,7 @@ struct NodeProcess {
             peerAddress: settings.peerAdvertise, version: Release.version)
         configuration.keyringFile = directory.keyringFile
         configuration.logConflictFile = directory.logConflictFile
+        configuration.joinAddresses = settings.joinAddresses
         configuration.protocols = regions.protocols
         configuration.guests = regions.guests
         configuration.close = { closer.close($0) }
@@ -280,6 +281,8 @@ struct NodeProcess {
         api.isListening = true
         if !process.isStopping { try announce(server, member) }
 
+        // After months without power, the certificate that was issued without a confirmed clock has already expired.
+        member.node.clock.whenConfirmed { process.runHourlyWork() }
         await serve(until: process, tls, record, store, member.node.clock, issuedAt: issuedAt)
 
         api.isListening = false

@@ -84,15 +84,26 @@ struct AdmissionTests {
         #expect(!own.refresh(from: old))
     }
 
-    @Test("renewal is due when two thirds of the time are over, and urgent after five sixths")
+    @Test("renewal is due when two thirds of the time are over, and urgent in the last five days")
     func due() throws {
         let certificate = try certificate
         let (start, end) = (certificate.notBefore, certificate.notAfter)
         let time = CertificateRenewal.time(for: certificate)
         #expect(abs((time - start) * 3 - (end - start) * 2) < 3)
         #expect(!CertificateRenewal.isDue(certificate, now: time - 1) && CertificateRenewal.isDue(certificate, now: time))
-        let urgent = time + (end - start) / 6
+        let urgent = end - 5 * 86_400
         #expect(!CertificateRenewal.isUrgent(certificate, now: urgent - 5) && CertificateRenewal.isUrgent(certificate, now: urgent + 5))
+    }
+
+    @Test("an extension keeps the node, the key and the time of issue, and holds for 30 more days")
+    func extended() throws {
+        let authority = try ClusterAuthority(try #require(try cluster.store.clusterRecord()), keyring: cluster.keyring)
+        let old = try certificate
+        let now = old.notAfter + 400 * 86_400
+        let new = try authority.extendedCertificate(of: cluster.first, now: now)
+        #expect(PeerIdentity(certificate: new) == PeerIdentity(certificate: old) && new.publicKeySHA256 == old.publicKeySHA256)
+        #expect(new.notBefore == old.notBefore && new.notAfter == now + ClusterAuthority.nodeValiditySeconds)
+        #expect(ClusterAuthority.issueTime(of: new) == ClusterAuthority.issueTime(of: old))
     }
 
     @Test("a renewed certificate is for the same node and a new key; old and new are admitted")

@@ -44,6 +44,15 @@ struct PeerMovesTests {
         #expect(moves.address(of: record(old)) == old)
     }
 
+    @Test("an address that a search has found is dialled until the peer says where it is, and never reaches the registry")
+    func discovered() {
+        var moves = PeerMoves()
+        moves.setDiscoveredAddress(new, for: NodeID(2))
+        #expect(moves.address(of: record(old)) == new && moves.news([record(old)]).isEmpty)
+        moves.note(newest, of: NodeID(2), record(old))
+        #expect(moves.address(of: record(old)) == newest)
+    }
+
     @Test("one that the registry does not know yet is dialled where it says, until the registry knows it")
     func newcomer() {
         var moves = PeerMoves()

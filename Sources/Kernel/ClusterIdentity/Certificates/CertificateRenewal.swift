@@ -4,7 +4,7 @@ package import State
 
 package import struct Raft.NodeID
 
-/// When a certificate is renewed: once two thirds of its time are over. The old one is used until all nodes know the new key, but no longer than five sixths.
+/// When a certificate is renewed: once two thirds of its time are over. The old key is used until all nodes know the new one.
 package enum CertificateRenewal {
     /// Seconds since 1970 from which a renewal is due.
     package static func time(for certificate: Certificate) -> Int64 {
@@ -14,9 +14,9 @@ package enum CertificateRenewal {
     /// - Parameter now: Seconds since 1970.
     package static func isDue(_ certificate: Certificate, now: Int64) -> Bool { now >= time(for: certificate) }
 
-    /// Whether the next certificate is used although a node may not know its key.
+    /// Whether at most five days are left, so that the node extends the certificate instead of waiting for the renewal.
     package static func isUrgent(_ certificate: Certificate, now: Int64) -> Bool {
-        now >= certificate.notBefore + (certificate.notAfter - certificate.notBefore) / 6 * 5
+        certificate.notAfter - now <= ClusterAuthority.nodeValiditySeconds / 6
     }
 }
 

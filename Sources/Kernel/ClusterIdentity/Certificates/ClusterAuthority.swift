@@ -49,17 +49,33 @@ package struct ClusterAuthority: Sendable {
     ///
     /// - Parameter now: Seconds since 1970.
     package func nodeCertificate(for node: NodeID, request: CertificateRequest, now: Int64) throws(CertificateError) -> Certificate {
+        try authority.issue(template(for: node, validitySeconds: Self.nodeValiditySeconds), publicKeyPEM: request.publicKeyPEM, now: now)
+    }
+
+    /// The node's own certificate with a later end: the same key and beginning, and valid for 30 days from `now`. It needs no majority, since
+    /// peers admit a member by the key that their registry has, and refuse a removed node whatever it shows.
+    ///
+    /// - Parameter now: Seconds since 1970.
+    package func extendedCertificate(of identity: NodeIdentity, now: Int64) throws(CertificateError) -> Certificate {
+        let issuedAt = Self.issueTime(of: try Certificate(pem: identity.certificatePEM))
+        let request = try CertificateRequest(verifying: try CertificateRequest.make(for: try PrivateKey(pem: identity.privateKeyPEM)))
+        let extended = template(for: identity.node, validitySeconds: max(now - issuedAt, 0) + Self.nodeValiditySeconds)
+        return try authority.issue(extended, publicKeyPEM: request.publicKeyPEM, now: issuedAt)
+    }
+
+    private func template(for node: NodeID, validitySeconds: Int64) -> CertificateTemplate {
         guard let identity = PeerIdentity(cluster: clusterID, node: node) else {
             preconditionFailure("a keyring's cluster id is hexadecimal digits")
         }
-        let template = CertificateTemplate(
+        return CertificateTemplate(
             commonName: "conclave node \(node)", names: [.uri(identity.uri)], purposes: [.serverAuthentication, .clientAuthentication],
-            validitySeconds: Self.nodeValiditySeconds)
-        return try authority.issue(template, publicKeyPEM: request.publicKeyPEM, now: now)
+            validitySeconds: validitySeconds)
     }
 
-    /// When a node certificate was issued, in seconds since 1970.
-    package static func issueTime(of certificate: Certificate) -> Int64 { certificate.notAfter - nodeValiditySeconds }
+    /// When a node certificate was issued, in seconds since 1970. An extension does not move it, or a forgotten node would pass for a new one.
+    package static func issueTime(of certificate: Certificate) -> Int64 {
+        min(certificate.notAfter - nodeValiditySeconds, certificate.notBefore + CertificateAuthority.clockSkewSeconds)
+    }
 
     /// A certificate with a new key for the API listener, so that one file of authorities trusts all nodes. No node certificate: it
     /// has no URI and is for servers only.

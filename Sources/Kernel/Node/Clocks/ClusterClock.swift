@@ -109,6 +109,11 @@ package final class ClusterClock: Sendable {
         if let verdict { resume(verdict) }
     }
 
+    /// Calls `body` when a majority confirms this node's clock, unless it finds the clock wrong first.
+    package func whenConfirmed(_ body: @escaping @Sendable () -> Void) {
+        whenDecided(on: nil, until: Instant(nanoseconds: .max)) { if $0 == .confirmed { body() } }
+    }
+
     private func judge(_ time: Timestamp?, _ state: inout State, _ reading: Reading) -> ClockVerdict {
         guard state.hasPeers else { return .confirmed }
         state.tally.offsets[id] = reading.offset

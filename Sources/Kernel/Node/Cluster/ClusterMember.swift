@@ -28,6 +28,8 @@ package final class ClusterMember: Sendable {
         package var upgradeHoldFile: String
         /// Where a ``LogConflict`` is kept for the next start.
         package var logConflictFile: String?
+        /// Where peers may be that do not answer at their known addresses.
+        package var joinAddresses: [NodeAddress] = []
         package var listenHost: String
         /// 0 lets the system choose.
         package var listenPort: Int
@@ -139,7 +141,7 @@ package final class ClusterMember: Sendable {
     package func change(_ command: State.Command) async throws -> Outcome { try await node.handle.change(command) }
 
     /// What this node shows to others now.
-    package func credential() async throws -> Credential { try await node.eventLoop.submit { [desk] in desk.value.identity.credential }.get() }
+    package func credential() async throws -> Credential { try await node.eventLoop.submit { [desk] in desk.value.shownCredential }.get() }
 
     /// The date for a certificate that cannot wait, in seconds since 1970. While no majority has agreed on the time, it is the date of this node's
     /// own certificate, which a majority once confirmed.

@@ -7,8 +7,8 @@ internal import Raft
 internal import State
 internal import Telemetry
 
-/// Node certificates renew by themselves: the new key is published in the registry, and used when all others can look it up there, or when the old
-/// certificate is about to end.
+/// Node certificates renew by themselves: the new key is published in the registry, and used when all others can look it up there. If that takes too
+/// long, because a node is away or all were switched off, the node extends the certificate of its old key, which all others know.
 extension PeerDesk {
     /// A certificate whose key is published, and that is not used yet.
     struct Renewal {
@@ -27,11 +27,50 @@ extension PeerDesk {
         guard !isRenewing, let certificate, CertificateRenewal.isDue(certificate, now: WallClock.seconds) || isSuperseded(certificate) else { return }
         guard let renewal else { return publishNextKey(after: certificate) }
         let unaware = activeNodes(before: renewal.published)
-        if unaware.isEmpty || CertificateRenewal.isUrgent(certificate, now: node.clock.now.millisecondsSince1970 / 1_000) { return use(renewal.identity) }
+        if unaware.isEmpty { return use(renewal.identity) }
         self.renewal?.secondsWaited += 1
         if renewal.secondsWaited == Self.patienceSeconds {
             logger.notice("this node's new certificate is ready; it is used when these nodes have heard of it", metadata: ["nodes": "\(unaware)"])
         }
+    }
+
+    /// What this node shows to others.
+    var shownCredential: Credential {
+        var shown = identity
+        if let extendedCertificate { shown.certificatePEM = extendedCertificate.pem }
+        return shown.credential
+    }
+
+    /// Called at the start, and once a second. It does not wait for a confirmed clock, since the links that confirm it need the certificate.
+    /// A wrong clock does no harm: the extension covers the whole time of the stored certificate, and lives only in memory.
+    func extendCertificateIfDue() {
+        let now = WallClock.seconds
+        guard let certificate, node.clock.verdict != .wrong else { return }
+        do {
+            guard CertificateRenewal.isUrgent(certificate, now: now) else {
+                // The clock was set back.
+                if extendedCertificate != nil { try show(extension: nil) }
+                return
+            }
+            let shown = extendedCertificate ?? certificate
+            guard CertificateRenewal.isUrgent(shown, now: now), let record = try store.clusterRecord() else { return }
+            let extended = try ClusterAuthority(record, keyring: store.keyring).extendedCertificate(of: identity, now: now)
+            guard extended.notAfter > shown.notAfter else {
+                throw NodeProblem(description: "the cluster's authority expires; replace it with: conclave operator rotate-authority")
+            }
+            try show(extension: extended)
+            logger.notice("the node certificate is extended until every member has heard of a new key")
+        } catch {
+            guard "\(error)" != extensionFailure else { return }
+            extensionFailure = "\(error)"
+            logger.error("the node certificate cannot be extended; retrying", metadata: ["error": "\(error)"])
+        }
+    }
+
+    private func show(extension certificate: Certificate?) throws {
+        extendedCertificate = certificate
+        extensionFailure = nil
+        try transport.update(credential: shownCredential, authoritiesPEM: identity.authorityPEM)
     }
 
     private func publishNextKey(after certificate: Certificate) {
@@ -69,6 +108,8 @@ extension PeerDesk {
         }) { [self] in
             try transport.update(credential: $0.credential, authoritiesPEM: $0.authorityPEM)
             identity = $0
+            extendedCertificate = nil
+            extendCertificateIfDue()
             then()
         }
     }

@@ -18,7 +18,7 @@ extension PeerDesk {
     func status() -> NodeStatus {
         var status = NodeStatus(
             node.board.facts, id: node.id, diskFreeByteCount: node.freeByteCount, isDiskLow: node.isDiskLow,
-            certificateNotAfter: certificate?.notAfter ?? 0, version: configuration.version,
+            certificateNotAfter: (extendedCertificate ?? certificate)?.notAfter ?? 0, version: configuration.version,
             stateHashes: hashes.all)
         status.commit = node.commitIndex
         status.isDiskHanging = latest.isDiskHanging.load(ordering: .relaxed) ? true : nil

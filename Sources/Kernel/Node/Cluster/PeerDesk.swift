@@ -26,6 +26,10 @@ final class PeerDesk: PeerSender {
     var identity: NodeIdentity { didSet { certificate = try? Certificate(pem: identity.certificatePEM) } }
     /// That of ``identity``, parsed once: each status and each check for a renewal needs it.
     private(set) var certificate: Certificate?
+    /// Shown in place of ``certificate`` while that is about to expire, or has.
+    var extendedCertificate: Certificate?
+    /// Why the last extension of the certificate failed, so that each cause is logged once.
+    var extensionFailure: String?
     var identityFile: String { configuration.identityFile }
     var apiAddress: NodeAddress?
     private(set) var peerAddress: NodeAddress?
@@ -47,6 +51,7 @@ final class PeerDesk: PeerSender {
     private var replacementsRefused = 0
     private var isAnnouncing = false
     var isHandingOver = false
+    var isSearching = false
     var conflict: LogConflict?
     /// Changed by ``setHold(_:)`` and ``heardHold(_:)`` only.
     var hold: KeptHold
@@ -59,6 +64,8 @@ final class PeerDesk: PeerSender {
 
     static let beatMilliseconds: Int64 = 200
     private static let beatsPerSecond = 5
+    /// Longer than a ``PeerProbe`` takes, so that a peer that it finds has time to answer.
+    private static let beatsPerSearch = 25
     /// Replacements that are tried before a voter is removed without one, in beats: ten seconds.
     private static let replacementsMax = 50
     static let requestTimeout = TimeAmount.seconds(3)
@@ -135,6 +142,7 @@ final class PeerDesk: PeerSender {
             NodeAddress(host: configuration.listenHost, port: UInt16(port))
         }
         restoreConflict()
+        extendCertificateIfDue()
         linkPeers()
         watchClock()
         let bound = NIOLoopBound(self, eventLoop: node.eventLoop)
@@ -160,6 +168,8 @@ final class PeerDesk: PeerSender {
         followRekeying()
         guard beats % Self.beatsPerSecond == 0 else { return }
         exchangeStatuses()
+        extendCertificateIfDue()
+        if beats % Self.beatsPerSearch == Self.beatsPerSecond { searchPeers() }
         guard conflict == nil else { return }
         announce()
         if node.clock.isPlausible { renewIfDue() }

@@ -8,7 +8,7 @@ internal import PeerLinks
 package import Raft
 package import State
 
-/// Finds out which other nodes answer, for a node that does not run.
+/// Finds out which other nodes answer, apart from this node's own links.
 ///
 /// A node answers when it proves in a TLS handshake who it is. Nothing more is said, so it does not matter whether it would let this one in.
 package enum PeerProbe {
@@ -16,10 +16,15 @@ package enum PeerProbe {
 
     /// - Returns: Those of `nodes` that answered in time, by ascending id.
     package static func answering(among nodes: [NodeRecord], identity: NodeIdentity, version: String, logger: Logger) async throws -> [NodeID] {
+        try await answering(at: nodes.map { ($0.id, $0.peerAddress) }, identity: identity, version: version, logger: logger)
+    }
+
+    /// - Parameter candidates: Where to try each node.
+    static func answering(at candidates: [(NodeID, NodeAddress)], identity: NodeIdentity, version: String, logger: Logger) async throws -> [NodeID] {
         guard let name = PeerIdentity(cluster: identity.clusterID, node: identity.node) else {
             throw NodeProblem(description: "the cluster id '\(identity.clusterID)' cannot stand in a certificate")
         }
-        let addresses = nodes.map { ($0.id, PeerAddress(host: $0.peerAddress.host, port: Int($0.peerAddress.port))) }
+        let addresses = candidates.map { ($0, PeerAddress(host: $1.host, port: Int($1.port))) }
         guard !addresses.isEmpty else { return [] }
         // One that is never shut down: the look-up of a name may end after the answer.
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()

@@ -4,7 +4,7 @@ internal import Node
 struct ClusterFindings {
     /// Longer than an election or the restart of a node takes.
     static let grace = Swift.Duration.seconds(10)
-    /// A node renews its certificate ten days before the end, and uses the new one five days before at the latest.
+    /// A node renews its certificate ten days before the end, or else extends it five days before.
     private static let certificateDaysMin = 3
 
     private let status: ClusterStatus
@@ -27,7 +27,8 @@ struct ClusterFindings {
             return Finding(
                 "no-majority", .critical,
                 text: "Node \(status.node) reaches \(reached) of \(voters.count) voting nodes, so it refuses reads and writes.",
-                advice: "Start the other nodes, or repair the network. If they are lost for good: conclave cluster recover --help", grace: Self.grace)
+                advice: "Start the other nodes, or repair the network. If their addresses have changed, restart this node with the new ones in "
+                    + "the setting join. If they are lost for good: conclave cluster recover --help", grace: Self.grace)
         }
         if status.leader == nil, followers.isEmpty {
             return Finding(
@@ -99,7 +100,7 @@ struct ClusterFindings {
             add(
                 "node-certificate-expiring", .critical,
                 "Node \(row.id) has not renewed the certificate that it shows to other nodes. Less than \(Self.certificateDaysMin) days are left.",
-                advice: "Fix what keeps node \(row.id) from writing; its log says what. The node then renews the certificate.", grace: .seconds(4))
+                advice: "Fix the cause that the log of node \(row.id) names. The node then renews the certificate.", grace: .seconds(4))
         }
         return found
     }

@@ -25,7 +25,11 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "Address and port of health and metrics, without TLS. (default: none)")
     var opsListen: String?
 
-    @Option(help: "Peer addresses of members of the cluster to join, separated by commas; the token is in CONCLAVE_JOIN_TOKEN.")
+    @Option(
+        help: """
+            Peer addresses of members of the cluster to join, separated by commas; the token is in CONCLAVE_JOIN_TOKEN. \
+            A member looks for its peers there if they have moved.
+            """)
     var join: String?
 
     @Option(help: "File with the join token, in place of the variable.")

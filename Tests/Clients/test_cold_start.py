@@ -1,0 +1,126 @@
+"""Three intact disks make a cluster again: after any time without power, and at other addresses."""
+from __future__ import annotations
+
+import ssl
+import time
+from datetime import timedelta
+
+import pytest
+
+from harness.clock import LIBRARY
+from support.cluster import Cluster
+from support.marks import LONG
+from support.node import START_SECONDS, Node, new_name, new_value
+from support.waiting import wait_for
+from test_membership import move, wait_until_known
+
+pytestmark = pytest.mark.about("kernel")
+
+FAKED = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
+RENEWED = "the node certificate is renewed"
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    made = Cluster(tmp_path)
+    try:
+        yield made.start()
+    finally:
+        made.end()
+
+
+def start_on_day(day: int, *nodes: Node, wait: bool = True) -> None:
+    skew = timedelta(days=day)
+    environment = {"LD_PRELOAD": LIBRARY, "FAKETIME": f"+{int(skew.total_seconds())}", "DONT_FAKE_MONOTONIC": "1"}
+    for node in nodes:
+        if node.is_running:
+            node.kill()
+    for node in nodes:
+        # libfaketime moves the environment of the first program that loads it, and Swift's runtime looks for the arguments beside it.
+        node.start(same_port=True, environment=environment, skew=skew, through=["env"], wait=wait)
+
+
+def wait_for_log(text: str, *nodes: Node) -> None:
+    wait_for(lambda: all(text in node.log.read_text() for node in nodes), START_SECONDS, f"'{text}' in the logs", every=0.2)
+
+
+def wait_until_all_read(nodes: list[Node], name: str, value: str) -> None:
+    def reads(node: Node) -> bool:
+        answer = node.call("GetSecretValue", {"SecretId": name})
+        return answer.status == 200 and answer.json["SecretString"] == value
+
+    wait_for(lambda: all(map(reads, nodes)), START_SECONDS, "every node to read the secret")
+
+
+def store_secret(cluster: Cluster) -> tuple[str, str]:
+    name, value = new_name(), new_value()
+    cluster.client().create_secret(Name=name, SecretString=value)
+    return name, value
+
+
+def api_certificate_end(node: Node) -> float:
+    with node.connect() as connection:
+        return ssl.cert_time_to_seconds(connection.socket.getpeercert()["notAfter"])
+
+
+@FAKED
+def test_a_cluster_starts_after_400_days_without_power(cluster):
+    secret = store_secret(cluster)
+    start_on_day(400, *cluster.nodes)
+    wait_until_all_read(cluster.nodes, *secret)
+    wait_for_log(RENEWED, *cluster.nodes)
+    assert all(api_certificate_end(node) > time.time() + 400 * 86_400 for node in cluster.nodes)
+
+
+@FAKED
+@LONG
+def test_a_node_returns_after_the_others_certificates_would_have_expired(cluster):
+    secret = store_secret(cluster)
+    *others, away = cluster.nodes
+    away.kill()
+    start_on_day(26, *others)
+    wait_for_log("this node's new certificate is ready", *others)
+    start_on_day(70, *others)
+    wait_until_all_read(others, *secret)
+    assert not any(RENEWED in node.log.read_text() for node in others)
+    start_on_day(70, away)
+    wait_until_all_read(cluster.nodes, *secret)
+    wait_for_log(RENEWED, *cluster.nodes)
+
+
+@FAKED
+@LONG
+def test_a_node_that_was_removed_meanwhile_does_not_return(cluster):
+    """A fourth node stays away, so that the others keep the keys that the removed node knows."""
+    *others, removed = cluster.nodes
+    away, number = cluster.join(), cluster.number(removed)
+    cluster.wait_until_healthy()
+    removed.kill()
+    cluster.ask(lambda data: cluster.program.remove(data, number))
+    away.kill()
+    start_on_day(400, *others)
+    start_on_day(400, removed, wait=False)
+    wait_for_log(f"node {number} was removed from the cluster", removed)
+
+
+def test_join_finds_the_peers_after_all_addresses_have_changed(cluster):
+    secret = store_secret(cluster)
+    for node in cluster.nodes:
+        node.kill()
+        move(node)
+    for node in cluster.nodes:
+        node.start(same_port=True, options=["--join", ",".join(peer.peer_address for peer in cluster.nodes)])
+    wait_until_known(cluster)
+    wait_until_all_read(cluster.nodes, *secret)
+
+
+@LONG
+def test_nodes_that_have_swapped_their_addresses_find_each_other_through_one_of_them(cluster):
+    addresses = [node.peer_address for node in cluster.nodes]
+    for node, address in zip(cluster.nodes, addresses[1:] + addresses[:1]):
+        node.kill()
+        node.peer_address = address
+    for node in cluster.nodes:
+        node.start(same_port=True, options=["--join", addresses[0]])
+    cluster.wait_until_healthy()
+    wait_until_all_read(cluster.nodes, *store_secret(cluster))
