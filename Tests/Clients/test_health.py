@@ -115,11 +115,16 @@ def test_a_node_whose_confirmed_write_the_others_have_lost_stays_out_and_keeps_i
         node.start(same_port=True, wait=False)
     second.wait_until_serving()
 
+    def is_in_trail() -> bool:
+        return name in conclave("audit", "search", "--action", "CreateSecret", "--data-dir", second.data).stdout
+
+    wait_for(is_in_trail, START_SECONDS, "the lost write to be found", every=0.5)
     for command in (["save", snapshot, "--local", "--data-dir", first.data], ["restore-secret", name, "--from", snapshot, "--data-dir", second.data]):
         done = conclave("operator", "snapshot", *command)
         assert done.returncode == 0, done.stderr
     assert second.client().get_secret_value(SecretId=name)["SecretString"] == "confirmed"
-    assert conclave("cluster", "remove", "--node", number, "--data-dir", second.data).returncode == 0
+    removal = conclave("cluster", "remove", "--node", number, "--data-dir", second.data)
+    assert removal.returncode == 0 and "Keep its data directory" in removal.stderr
     wait_for(lambda: not first.is_running, START_SECONDS, "the removed node to end")
 
 

@@ -63,7 +63,7 @@ package struct AdminHandler: Sendable {
         do {
             return try await call.answer()
         } catch ProposalFailure.stopping where node.member.lastView?.own.conflictIndex != nil {
-            return Answer(error: "this node stays out of the cluster, because its log conflicts with the leader's; conclave status says what to do")
+            return Answer(error: "this node's log conflicts with the leader's, so it stays out of the cluster; run the command on another node")
         } catch let failure as ProposalFailure {
             OpenRecord.current?.add { $0 = $0.with(.unknown) }
             return Answer(error: "\(failure)")

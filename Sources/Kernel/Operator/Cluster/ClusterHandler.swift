@@ -94,6 +94,9 @@ struct ClusterHandler: Sendable {
     private func remove(_ id: NodeID) async throws -> Answer {
         if let refusal = try await refusal(toRemove: id) { return Answer(error: refusal) }
         var report = RemovalReport()
+        if member.lastView?.others.contains(where: { $0.id == id.raw && $0.conflictIndex != nil }) == true {
+            report.warnings.append("Node \(id) has confirmed writes that the others lack. Keep its data directory until you have restored them.")
+        }
         for observer in observers { report.warnings += try await observer.prepareRemoval(of: id.raw) }
         // The observers may take many seconds, in which another node can fail or be removed.
         if let refusal = try await refusal(toRemove: id) { return Answer(error: refusal) }

@@ -27,8 +27,8 @@ struct ClusterFindings {
             return Finding(
                 "no-majority", .critical,
                 text: "Node \(status.node) reaches \(reached) of \(voters.count) voting nodes, so it refuses reads and writes.",
-                advice: "Start the other nodes, or repair the network. If their addresses have changed, restart this node with the new ones in "
-                    + "the setting join. If they are lost for good: conclave cluster recover --help", grace: Self.grace)
+                advice: "Start the other nodes, or repair the network. If their addresses have changed, restart this node with their new peer "
+                    + "addresses: --join HOST:PORT,HOST:PORT. If they are lost for good: conclave cluster recover --help", grace: Self.grace)
         }
         if status.leader == nil, followers.isEmpty {
             return Finding(
@@ -61,7 +61,8 @@ struct ClusterFindings {
         let next =
             status.health == .noQuorum
             ? "If no majority is left, then choose the node whose writes shall count, and run conclave cluster recover on it."
-            : "Then restore them, and replace the node."
+            : "On another node, find the secrets with conclave audit search, and bring each back with conclave operator snapshot restore-secret. "
+                + "Then replace the node."
         return Finding(
             "log-conflict", .critical, subject: "node \(row.id)",
             text: "Node \(row.id) (\(row.peerAddress)) has confirmed writes, from log entry \(index) on, that the leader lacks. "
