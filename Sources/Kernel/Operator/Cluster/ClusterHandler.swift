@@ -92,14 +92,15 @@ struct ClusterHandler: Sendable {
 
     /// Returns when the node has left the membership, or can only leave later; for this node itself when it is certain to leave.
     private func remove(_ id: NodeID) async throws -> Answer {
-        if let refusal = try await refusal(toRemove: id) { return Answer(error: refusal) }
+        let view = try await currentView()
+        if let refusal = try refusal(toRemove: id, by: view) { return Answer(error: refusal) }
         var report = RemovalReport()
-        if member.lastView?.others.contains(where: { $0.id == id.raw && $0.conflictIndex != nil }) == true {
+        if view.others.contains(where: { $0.id == id.raw && $0.conflictIndex != nil }) {
             report.warnings.append("Node \(id) has confirmed writes that the others lack. Keep its data directory until you have restored them.")
         }
         for observer in observers { report.warnings += try await observer.prepareRemoval(of: id.raw) }
         // The observers may take many seconds, in which another node can fail or be removed.
-        if let refusal = try await refusal(toRemove: id) { return Answer(error: refusal) }
+        if let refusal = try refusal(toRemove: id, by: try await currentView()) { return Answer(error: refusal) }
         let outcome = try await member.change(.cluster(.removeNode(id)))
         guard case .done = outcome else { return Answer(error: "node \(id) cannot be removed: \(Self.reason(outcome))") }
         // This node ends as soon as it has left, and could not answer any more.
@@ -114,10 +115,14 @@ struct ClusterHandler: Sendable {
         return Answer(error: ([problem] + report.warnings).joined(separator: ". "))
     }
 
-    /// Why the removal would cost the majority, or nil. The consensus core checks this too, but by then the registry has removed the node permanently.
-    private func refusal(toRemove id: NodeID) async throws -> String? {
+    /// Asks every node for its status, once this node's registry is up to date.
+    private func currentView() async throws -> ClusterView {
         try await member.catchUp()
-        let view = try await member.look()
+        return try await member.look()
+    }
+
+    /// Why the removal would cost the majority, or nil. The consensus core checks this too, but by then the registry has removed the node permanently.
+    private func refusal(toRemove id: NodeID, by view: ClusterView) throws -> String? {
         let active = try node.store.nodes().filter { $0.state == .active }.map(\.id)
         let voters = member.node.board.facts.membership.membership.allVoters
         let failed = view.failedNodes(blockingRemovalOf: id, active: active, voters: voters)
