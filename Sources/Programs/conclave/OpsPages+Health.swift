@@ -21,7 +21,8 @@ extension OpsPages {
         let trail = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
         let disk = isDiskHanging ? #","disk":"hangs""# : ""
         let (status, leader) = (canServe ? "ok" : "unavailable", facts.leader.map(\.description) ?? "null")
-        return OpsResponder.Health(canServe: canServe, line: #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)\#(disk)}"#)
+        let line = #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)\#(disk)}"#
+        return OpsResponder.Health(canServe: canServe, line: line)
     }
 
     func addClocks(to page: inout MetricsPage) {

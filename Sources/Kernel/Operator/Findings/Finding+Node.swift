@@ -5,7 +5,8 @@ package import State
 extension Finding {
     static func diskHangs(on node: UInt64) -> Finding {
         Finding(
-            "disk-hangs", .critical, subject: "node \(node)", text: "The disk of node \(node) does not finish a write, so the node serves no clients.",
+            "disk-hangs", .critical, subject: "node \(node)",
+            text: "The disk of node \(node) does not finish a write, so the node serves no clients.",
             advice: "Repair the disk of node \(node). The node then returns by itself.")
     }
 
