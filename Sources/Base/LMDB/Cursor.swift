@@ -18,17 +18,28 @@ public struct Entry: ~Escapable {
 /// Most callers want ``RawTable/forEach(prefix:from:order:in:_:)``.
 public struct Cursor: ~Copyable, ~Escapable {
     private let cursor: OpaquePointer
+    private let table: RawTable
+    /// Makes the same moves in the table's mirror.
+    private let mirror: OpaquePointer?
 
     @_lifetime(borrow txn)
     public init<T: Transaction & ~Copyable>(_ table: RawTable, in txn: borrowing T) throws(LMDBError) {
         var opened: OpaquePointer?
         let status = mdb_cursor_open(table.pointer(in: txn.handle), table.database, &opened)
         guard status == MDB_SUCCESS, let opened else { throw LMDBError(tableStatus: status, during: "cursor open") }
-        cursor = opened
+        var mirrored: OpaquePointer?
+        if let mirror = table.checkedMirror, case let status = mdb_cursor_open(txn.handle.pointer, mirror, &mirrored), status != MDB_SUCCESS {
+            mdb_cursor_close(opened)
+            throw LMDBError(tableStatus: status, during: "cursor open")
+        }
+        (cursor, mirror, self.table) = (opened, mirrored, table)
     }
 
     // The transaction is still there (its loan covers our life), which LMDB demands of cursors of write transactions.
-    deinit { mdb_cursor_close(cursor) }
+    deinit {
+        mdb_cursor_close(cursor)
+        if let mirror { mdb_cursor_close(mirror) }
+    }
 
     /// Goes to the lowest key.
     @_lifetime(copy self)
@@ -78,10 +89,15 @@ public struct Cursor: ~Copyable, ~Escapable {
         let status = sought.withUnsafeBytes { bytes in
             // A longer key than LMDB can hold is fine here: it is compared only.
             key = MDB_val(bytes)
-            return mdb_cursor_get(cursor, &key, &value, operation)
+            let status = mdb_cursor_get(cursor, &key, &value, operation)
+            guard let mirror, status == MDB_SUCCESS || status == MDB_NOTFOUND else { return status }
+            // The checksum covers the key, so the two keys need no comparison.
+            var (mirroredKey, stored) = (MDB_val(bytes), MDB_val())
+            guard mdb_cursor_get(mirror, &mirroredKey, &stored, operation) == status else { return MDB_CORRUPTED }
+            return status == MDB_NOTFOUND || TableChecksum.matches(.init(stored), .init(key), .init(value)) ? status : MDB_CORRUPTED
         }
         guard status == MDB_SUCCESS else {
-            guard status == MDB_NOTFOUND else { throw LMDBError(status: status, during: "cursor move") }
+            guard status == MDB_NOTFOUND else { throw LMDBError(status: table.report(status), during: "cursor move") }
             return nil
         }
         let entry = Entry(

@@ -10,7 +10,7 @@ extension Environment {
         /// addresses; one growth step needs the old and the new size at a time).
         public var mapSizeBytesMax: Int = 16 << 40
         /// How many tables can be opened; each costs every transaction a few nanoseconds.
-        public var maxTables: Int = 48
+        public var maxTables: Int = 96
         /// Slots of the reader table: read transactions, running and parked, of all processes (64 bytes each).
         public var maxReaders: Int = 1024
         /// What a commit waits for.

@@ -1,4 +1,5 @@
 import CLMDB
+import CLinux
 import Glibc
 import Synchronization
 
@@ -14,7 +15,11 @@ extension Environment {
     /// - Throws: ``LMDBError/Code/readersFull`` and what else the begin meets, or what `body` throws.
     public func read<Result: ~Copyable>(_ body: (borrowing ReadTransaction) throws -> Result) throws -> Result {
         let reader = try beginRead()
-        defer { endRead(reader) }
+        linux_enter_guarded_section()
+        defer {
+            linux_leave_guarded_section()
+            endRead(reader)
+        }
         return try body(ReadTransaction(handle: TransactionHandle(pointer: reader.pointer, environmentID: id)))
     }
 
@@ -123,6 +128,7 @@ extension Environment {
             gate.leaveWrite()
             throw error(status: status, during: "begin write")
         }
+        linux_enter_guarded_section()
         return WriteTransaction(
             handle: TransactionHandle(pointer: begun, environmentID: id), environment: Unmanaged.passRetained(self))
     }
@@ -135,15 +141,20 @@ extension Environment {
     /// Commits the writer's transaction; LMDB frees it in any case.
     func endWrite(committing transaction: OpaquePointer) -> LMDBError? {
         gate.checkWriter()
-        let status = mdb_txn_commit(transaction)
+        var status = ledger.store(in: transaction)
+        if status == MDB_SUCCESS { status = mdb_txn_commit(transaction) } else { mdb_txn_abort(transaction) }
+        ledger.endTransaction(isCommitted: status == MDB_SUCCESS)
+        linux_leave_guarded_section()
         gate.leaveWrite()
-        return status == MDB_SUCCESS ? nil : diskFailure(status: status, during: "commit")
+        return status == MDB_SUCCESS ? nil : diskFailure(status: ledger.report(status), during: "commit")
     }
 
     /// Aborts the writer's transaction.
     func endWrite(aborting transaction: OpaquePointer) {
         gate.checkWriter()
         mdb_txn_abort(transaction)
+        ledger.endTransaction(isCommitted: false)
+        linux_leave_guarded_section()
         gate.leaveWrite()
     }
 }

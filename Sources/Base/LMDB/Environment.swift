@@ -15,8 +15,12 @@ import Synchronization
 /// Sendable: LMDB's environment handle may be used from any thread; what it forbids (a second writer in one thread, a
 /// change of the map under a transaction, two table openings at a time) the gate and the writer's place exclude.
 public final class Environment: @unchecked Sendable {
-    let environment: OpaquePointer
+    /// Replaced, like ``dataFile``, only while no transaction runs: see ``Compaction``.
+    var environment: OpaquePointer
     let gate = TransactionGate()
+    let ledger = ChecksumLedger()
+    /// Set once, before other threads use the environment.
+    var checksummedTables: [(request: TableRequest, table: RawTable)] = []
     /// Tells environments of this process apart.
     let id: UInt32
     /// The directory.
@@ -24,7 +28,7 @@ public final class Environment: @unchecked Sendable {
     /// See ``Configuration/mapSizeBytesMax``.
     let mapSizeBytesMax: Int
     /// The descriptor of the data file; LMDB's own, closed with the environment.
-    let dataFile: Int32
+    var dataFile: Int32
     /// Size of the map, in bytes. Changed only while no transaction runs.
     let mapSize: Atomic<Int>
     /// Set when the map was lost in a failed growth: nothing may touch it any more.
@@ -126,6 +130,9 @@ public final class Environment: @unchecked Sendable {
     ///
     /// - Throws: What the disk says; the environment takes no more writes then, as after a failed commit.
     public func synchronize() throws(LMDBError) {
+        // Counts as a read, so that no compaction replaces the file meanwhile.
+        let parked = gate.enterRead()
+        defer { if let surplus = gate.leaveRead(parking: parked) { mdb_txn_abort(surplus.pointer) } }
         let status = mdb_env_sync(environment, 1)
         guard status == MDB_SUCCESS else { throw diskFailure(status: status, during: "sync") }
     }

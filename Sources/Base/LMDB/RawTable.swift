@@ -8,9 +8,16 @@ public struct RawTable: Sendable {
     @usableFromInline let database: UInt32
     @usableFromInline let environmentID: UInt32
 
-    init(database: UInt32, environmentID: UInt32) {
+    /// Nil for a table without checksums.
+    let ledger: Unmanaged<ChecksumLedger>?
+    /// The table that holds the checksum of each row; 0 if there is none.
+    let mirror: UInt32
+
+    init(database: UInt32, environmentID: UInt32, ledger: Unmanaged<ChecksumLedger>? = nil, mirror: UInt32 = 0) {
         self.database = database
         self.environmentID = environmentID
+        self.ledger = ledger
+        self.mirror = mirror
     }
 
     /// Longest key, in bytes: `MDB_MAXKEYSIZE` of an LMDB built with its defaults, as Debian's is.
@@ -32,7 +39,7 @@ public struct RawTable: Sendable {
     @inlinable
     @_lifetime(borrow txn)
     public func get<T: Transaction & ~Copyable>(_ key: RawSpan, in txn: borrowing T) throws(LMDBError) -> RawSpan? {
-        let found = key.withUnsafeBytes { RawTable.lookUp($0, in: pointer(in: txn.handle), database) }
+        let found = key.withUnsafeBytes { find($0, in: pointer(in: txn.handle)) }
         guard let bytes = try found.value() else { return nil }
         return _overrideLifetime(RawSpan(_unsafeBytes: bytes), borrowing: txn)
     }
@@ -40,7 +47,7 @@ public struct RawTable: Sendable {
     /// Whether the table has the key.
     @inlinable
     public func contains<T: Transaction & ~Copyable>(_ key: RawSpan, in txn: borrowing T) throws(LMDBError) -> Bool {
-        try key.withUnsafeBytes { RawTable.lookUp($0, in: pointer(in: txn.handle), database) }.value() != nil
+        try key.withUnsafeBytes { find($0, in: pointer(in: txn.handle)) }.value() != nil
     }
 
     /// How many keys the table has; costs no walk.
@@ -48,6 +55,9 @@ public struct RawTable: Sendable {
         var statistics = MDB_stat()
         let status = mdb_stat(pointer(in: txn.handle), database, &statistics)
         guard status == MDB_SUCCESS else { throw LMDBError(tableStatus: status, during: "stat") }
+        if checkedMirror != nil, try mirrorTable?.count(in: txn) != statistics.ms_entries {
+            throw LMDBError(status: report(MDB_CORRUPTED), during: "stat")
+        }
         return statistics.ms_entries
     }
 
@@ -60,6 +70,7 @@ public struct RawTable: Sendable {
 
     /// Stores a value, replacing the one that is there.
     public func put(_ key: RawSpan, _ value: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
+        guard ledger == nil else { return try putChecksummed(key.unsafeBytes, value.unsafeBytes, isAppended: false, in: &txn) }
         let status = store(key, value, flags: 0, in: txn)
         guard status == MDB_SUCCESS else { throw txn.fail(status, during: "put") }
     }
@@ -69,20 +80,16 @@ public struct RawTable: Sendable {
     public func put(
         _ key: RawSpan, byteCount: Int, in txn: inout WriteTransaction, _ body: (UnsafeMutableRawBufferPointer) throws -> Void
     ) throws {
-        let transaction = pointer(in: txn.handle)
-        let (status, place) = key.withUnsafeBytes { bytes -> (Int32, UnsafeMutableRawPointer?) in
-            guard RawTable.isKey(bytes), byteCount <= RawTable.valueByteCountMax else { return (MDB_BAD_VALSIZE, nil) }
-            var key = MDB_val(bytes)
-            var value = MDB_val(mv_size: byteCount, mv_data: nil)
-            return (mdb_put(transaction, database, &key, &value, UInt32(MDB_RESERVE)), value.mv_data)
-        }
-        guard status == MDB_SUCCESS else { throw txn.fail(status, during: "put") }
-        try body(UnsafeMutableRawBufferPointer(start: place, count: byteCount))
+        let key = key.unsafeBytes
+        let (space, old) = try reserve(key, byteCount: byteCount, in: &txn)
+        try body(space)
+        if ledger != nil { try didChange(key, from: old, to: TableChecksum.ofRow(key, UnsafeRawBufferPointer(space)), in: &txn) }
     }
 
     /// Stores a value under a key that sorts after every key of the table; fills pages completely and needs no search.
     /// - Throws: ``LMDBError/Code/keyNotInOrder`` otherwise; the transaction goes on.
     public func append(_ key: RawSpan, _ value: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
+        guard ledger == nil else { return try putChecksummed(key.unsafeBytes, value.unsafeBytes, isAppended: true, in: &txn) }
         let status = store(key, value, flags: UInt32(MDB_APPEND), in: txn)
         guard status == MDB_SUCCESS else { throw txn.fail(status, during: "append") }
     }
@@ -91,6 +98,7 @@ public struct RawTable: Sendable {
     /// - Returns: Whether it was there.
     @discardableResult
     public func delete(_ key: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) -> Bool {
+        guard ledger == nil else { return try deleteChecksummed(key.unsafeBytes, in: &txn) }
         let transaction = pointer(in: txn.handle)
         let status = key.withUnsafeBytes { bytes in
             guard RawTable.isKey(bytes) else { return MDB_BAD_VALSIZE }
@@ -107,7 +115,8 @@ public struct RawTable: Sendable {
     /// Removes every key. The pages go to the free list at once, without a visit to each entry.
     public func deleteAll(in txn: inout WriteTransaction) throws(LMDBError) {
         let status = mdb_drop(pointer(in: txn.handle), database, 0)
-        guard status == MDB_SUCCESS else { throw txn.fail(status, during: "drop") }
+        guard status == MDB_SUCCESS else { throw txn.fail(report(status), during: "drop") }
+        if ledger != nil { try deleteAllChecksums(in: &txn) }
     }
 
     // MARK: The C calls

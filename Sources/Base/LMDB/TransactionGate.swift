@@ -28,6 +28,9 @@ final class TransactionGate: Sendable {
     private let reads = PerThread(Reads())
     /// The thread inside the writer's place.
     private let writer = Monitor<pthread_t?>(nil)
+    /// Writers take turns, or one that commits in a loop would keep a compaction out.
+    private let tickets = Atomic<UInt64>(0)
+    private let servedTickets = Atomic<UInt64>(0)
     /// A growth waits for the reads or is at work: no further one starts. Readers look at it under the lock of their ``reads``, which
     /// the growth takes afterwards.
     private let isGrowing = Atomic(false)
@@ -100,8 +103,10 @@ final class TransactionGate: Sendable {
         let thread = pthread_self()
         precondition(!isWriting, "a write transaction inside another one of the same thread never begins")
         precondition(!isReading, "a write transaction inside a read transaction of the same thread could wait for it forever")
+        let ticket = tickets.wrappingAdd(1, ordering: .relaxed).oldValue
         writer.wait { writer in
-            guard writer == nil else { return false }
+            guard writer == nil, servedTickets.load(ordering: .relaxed) == ticket else { return false }
+            servedTickets.wrappingAdd(1, ordering: .relaxed)
             writer = thread
             return true
         }
@@ -129,14 +134,34 @@ final class TransactionGate: Sendable {
     /// transaction.
     func withoutTransactions<Result>(_ body: () -> Result) -> Result {
         isGrowing.store(true, ordering: .sequentiallyConsistent)
-        writer.wait { _ in
-            var isIdle = true
-            reads.forEach { isIdle = isIdle && $0.threads.isEmpty }
-            return isIdle
-        }
+        writer.wait { _ in isIdle }
         let result = body()
         isGrowing.store(false, ordering: .sequentiallyConsistent)
         writer.signal()
         return result
+    }
+
+    /// Like ``withoutTransactions(_:)``, but gives up when a read lasts longer, since all new reads wait for that one.
+    ///
+    /// - Returns: Whether `body` has run.
+    func withoutTransactions(waitingMilliseconds milliseconds: Int, _ body: () throws -> Void) rethrows -> Bool {
+        isGrowing.store(true, ordering: .sequentiallyConsistent)
+        defer {
+            isGrowing.store(false, ordering: .sequentiallyConsistent)
+            writer.signal()
+        }
+        let deadline = ContinuousClock.now + .milliseconds(milliseconds)
+        while !isIdle {
+            guard .now < deadline else { return false }
+            usleep(100)
+        }
+        try body()
+        return true
+    }
+
+    private var isIdle: Bool {
+        var isIdle = true
+        reads.forEach { isIdle = isIdle && $0.threads.isEmpty }
+        return isIdle
     }
 }

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "launch.h"
+#include "restart.h"
 
 /// Has the disk begin with a stretch of a file that was just written, and does not wait for it. A hint: whether the bytes are there, and
 /// whether there was an error, only a sync tells.

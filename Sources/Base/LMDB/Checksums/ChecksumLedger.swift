@@ -1,0 +1,101 @@
+import CLMDB
+import Synchronization
+
+/// Keeps the checksum of each table of an environment up to date, and stores them with every commit.
+///
+/// Sendable: only the thread that holds the environment's writer lock touches the members that are not atomic.
+@usableFromInline
+final class ChecksumLedger: @unchecked Sendable {
+    struct Table {
+        let name: [UInt8]
+        let database: MDB_dbi
+        let isMirror: Bool
+    }
+
+    /// A row that was written or deleted.
+    struct Change: Hashable {
+        let database: MDB_dbi
+        let key: [UInt8]
+    }
+
+    /// False while the stored checksums are missing or outdated. Reads are not checked then, and commits store none.
+    let isCurrent = Atomic(false)
+    let hasSeenDamage = Atomic(false)
+    /// ``contentChecksum`` at the last commit.
+    let committedContent = Atomic<UInt64>(0)
+    let onDamage = Mutex<(@Sendable () -> Void)?>(nil)
+
+    private(set) var tables: [Table] = []
+    /// The changes since a ``Compaction`` last took them. Nil if none runs, or if a table was emptied meanwhile.
+    var changes: Set<Change>?
+
+    private var storage: MDB_dbi = 0
+    /// Both by LMDB's table number.
+    private var committed: [TableChecksum] = []
+    private var current: [TableChecksum] = []
+    private var isChanged = false
+
+    func open(_ tables: [(table: Table, checksum: TableChecksum)], storage: MDB_dbi, isCurrent: Bool, isChanged: Bool) {
+        self.tables = tables.map(\.table)
+        self.storage = storage
+        current = Array(repeating: TableChecksum(), count: Int(tables.map(\.table.database).max() ?? 0) + 1)
+        for (table, checksum) in tables { current[Int(table.database)] = checksum }
+        committed = current
+        self.isChanged = isChanged
+        self.isCurrent.store(isCurrent, ordering: .relaxed)
+        committedContent.store(contentChecksum, ordering: .relaxed)
+    }
+
+    func note(_ key: UnsafeRawBufferPointer, in database: MDB_dbi, from old: UInt64?, to new: UInt64?) {
+        current[Int(database)].replace(old, with: new)
+        isChanged = true
+        changes?.insert(Change(database: database, key: [UInt8](key)))
+    }
+
+    func reset(_ database: MDB_dbi, to checksum: TableChecksum) {
+        current[Int(database)] = checksum
+        isChanged = true
+        changes = nil
+    }
+
+    /// One number for all rows of all tables. Empty tables do not count, so releases with more tables get the same one.
+    var contentChecksum: UInt64 {
+        var total: UInt64 = 0
+        for table in tables where !table.isMirror {
+            var checksum = current[Int(table.database)]
+            if checksum.count > 0 { total &+= row_checksum(table.name, table.name.count, &checksum.sum, 8) }
+        }
+        return total
+    }
+
+    /// Called just before the commit.
+    ///
+    /// - Returns: LMDB's status.
+    func store(in transaction: OpaquePointer) -> Int32 {
+        guard isChanged, isCurrent.load(ordering: .relaxed) else { return MDB_SUCCESS }
+        let checksums = tables.lazy.map { [current] in (name: $0.name, checksum: current[Int($0.database)]) }
+        let row = StoredChecksums.encode(transactionID: UInt64(mdb_txn_id(transaction)), checksums)
+        return StoredChecksums.key.withUnsafeBytes { keyBytes in
+            row.withUnsafeBytes { rowBytes in
+                var (key, value) = (MDB_val(keyBytes), MDB_val(rowBytes))
+                return mdb_put(transaction, storage, &key, &value, 0)
+            }
+        }
+    }
+
+    func endTransaction(isCommitted: Bool) {
+        guard isChanged else { return }
+        isChanged = false
+        if isCommitted { committed = current } else { current = committed }
+        committedContent.store(contentChecksum, ordering: .relaxed)
+    }
+
+    /// Passes a status through, and reports those that only a damaged file causes.
+    @inline(never)
+    func report(_ status: Int32) -> Int32 {
+        guard status == MDB_CORRUPTED || status == MDB_PAGE_NOTFOUND || status == MDB_INCOMPATIBLE || status == MDB_CURSOR_FULL else { return status }
+        hasSeenDamage.store(true, ordering: .sequentiallyConsistent)
+        onDamage.withLock { $0 }?()
+        return MDB_CORRUPTED
+    }
+}

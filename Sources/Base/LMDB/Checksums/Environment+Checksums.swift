@@ -1,0 +1,112 @@
+import CLMDB
+import Synchronization
+
+/// LMDB has no checksums of its own: a flipped bit in a key makes a row vanish without an error. These tables notice that.
+extension Environment {
+    public struct TableRequest: Sendable {
+        let name: String
+        let isMirrored: Bool
+
+        /// - Parameter isMirrored: Keeps the checksum of each row in a second table, and compares every read with it. A row that is altered, lost
+        ///   or outdated then throws ``LMDBError/Code/corrupted``, at the cost of a second lookup.
+        public init(name: String, isMirrored: Bool) { (self.name, self.isMirrored) = (name, isMirrored) }
+    }
+
+    /// Opens tables whose checksums are stored with every commit, for ``FileReader`` to verify. Creates those that are missing.
+    ///
+    /// Call it with all tables, before other threads use the environment. Afterwards check ``hasChecksums``.
+    public func openChecksummedTables(_ requests: [TableRequest]) throws -> [RawTable] {
+        try write { txn in
+            let transaction = txn.handle.pointer
+            var isChanged = false
+            func open(_ name: String) throws(LMDBError) -> RawTable {
+                var database: MDB_dbi = 0
+                var status = mdb_dbi_open(transaction, name, 0, &database)
+                if status == MDB_NOTFOUND { (status, isChanged) = (mdb_dbi_open(transaction, name, UInt32(MDB_CREATE), &database), true) }
+                guard status == MDB_SUCCESS else { throw txn.fail(status, during: "table open") }
+                return RawTable(database: database, environmentID: id)
+            }
+            let storage = try open(StoredChecksums.table)
+            let key = StoredChecksums.key
+            let stored = try storage.get(key.span.bytes, in: txn)?.withUnsafeBytes { StoredChecksums(decoding: $0) }
+            var isCurrent = (stored?.transactionID ?? 0) + 1 == mdb_txn_id(transaction)
+            var (opened, tables): ([(table: ChecksumLedger.Table, checksum: TableChecksum)], [RawTable]) = ([], [])
+            for request in requests {
+                let table = try open(request.name)
+                let mirror = request.isMirrored ? try open(StoredChecksums.mirror(of: request.name)) : nil
+                for (raw, name) in [(table, request.name), (mirror, StoredChecksums.mirror(of: request.name))] {
+                    guard let raw else { continue }
+                    if stored?.tables[name] == nil, try !table.isEmpty(in: txn) || !raw.isEmpty(in: txn) { isCurrent = false }
+                    let entry = ChecksumLedger.Table(name: Array(name.utf8), database: raw.database, isMirror: name != request.name)
+                    opened.append((entry, stored?.tables[name] ?? TableChecksum()))
+                }
+                tables.append(RawTable(database: table.database, environmentID: id, ledger: .passUnretained(ledger), mirror: mirror?.database ?? 0))
+            }
+            ledger.open(opened, storage: storage.database, isCurrent: isCurrent, isChanged: isChanged)
+            checksummedTables = Array(zip(requests, tables))
+            return tables
+        }
+    }
+
+    /// False if a program without checksums wrote the file last. Check its rows in another way, then call ``rebuildChecksums()``.
+    public var hasChecksums: Bool { ledger.isCurrent.load(ordering: .relaxed) }
+
+    /// Takes the rows as they are for correct, and computes all checksums and mirrors from them, in one transaction.
+    public func rebuildChecksums() throws {
+        ledger.isCurrent.store(false, ordering: .relaxed)
+        try write { txn in
+            for (_, table) in checksummedTables {
+                try table.deleteAllChecksums(in: &txn)
+                try table.forEachUnchecked(in: txn.handle.pointer) { key, value in
+                    try table.didChange(key, from: nil, to: TableChecksum.ofRow(key, value), isAppended: true, in: &txn)
+                }
+            }
+            ledger.isCurrent.store(true, ordering: .relaxed)
+        }
+    }
+
+    /// One number for the rows of all tables at the last commit. Environments with the same rows have the same one.
+    public var contentChecksum: UInt64 { ledger.committedContent.load(ordering: .relaxed) }
+
+    /// The same with the changes of an open transaction.
+    public func contentChecksum(in txn: borrowing WriteTransaction) -> UInt64 { ledger.contentChecksum }
+
+    /// Whether a read or a write has met damage. Only the caller resets it, once the file has passed a verification.
+    public var hasSeenDamage: Bool {
+        get { ledger.hasSeenDamage.load(ordering: .sequentiallyConsistent) }
+        set { ledger.hasSeenDamage.store(newValue, ordering: .sequentiallyConsistent) }
+    }
+
+    /// - Parameter handler: Called inside the transaction that meets damage. It must not block.
+    public func onDamage(_ handler: (@Sendable () -> Void)?) { ledger.onDamage.withLock { $0 = handler } }
+
+    /// Runs `body` on a snapshot of the last commit, which it can read both through LMDB and from the file.
+    ///
+    /// - Throws: ``FileDamage`` if the file's header or its list of tables is damaged.
+    public func readFile<Result>(_ body: (FileReader, borrowing ReadTransaction) throws -> Result) throws -> Result {
+        // Two commits overwrite the snapshot's meta page, so a slow thread may have to take another snapshot.
+        for _ in 0..<100 {
+            let result = try read { txn -> Result? in
+                guard let reader = try FileReader(descriptor: dataFile, transactionID: UInt64(mdb_txn_id(txn.handle.pointer))) else { return nil }
+                return .some(try body(reader, txn))
+            }
+            if let result { return result }
+        }
+        throw FileDamage("its header does not describe the last commit")
+    }
+}
+
+extension RawTable {
+    /// Unlike ``forEach(prefix:from:order:in:_:)``, it lets `visit` write to other tables.
+    fileprivate func forEachUnchecked(in transaction: OpaquePointer, _ visit: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) throws -> Void) throws {
+        var cursor: OpaquePointer?
+        var status = mdb_cursor_open(transaction, database, &cursor)
+        defer { mdb_cursor_close(cursor) }
+        while status == MDB_SUCCESS {
+            var (key, value) = (MDB_val(), MDB_val())
+            status = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
+            if status == MDB_SUCCESS { try visit(UnsafeRawBufferPointer(key), UnsafeRawBufferPointer(value)) }
+        }
+        guard status == MDB_NOTFOUND else { throw LMDBError(status: status, during: "cursor move") }
+    }
+}

@@ -1,0 +1,76 @@
+import CLMDB
+
+/// The number of a table's rows and the sum of their checksums. A sum does not depend on the order, so each write can update it.
+struct TableChecksum: Equatable, Sendable {
+    var count: UInt64 = 0
+    var sum: UInt64 = 0
+
+    /// - Parameters:
+    ///   - old: The checksum of the row before, or nil for a new row.
+    ///   - new: The checksum of the row afterwards, or nil for a deleted row.
+    mutating func replace(_ old: UInt64?, with new: UInt64?) {
+        if let old { (count, sum) = (count &- 1, sum &- old) }
+        if let new { (count, sum) = (count &+ 1, sum &+ new) }
+    }
+
+    static func ofRow(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> UInt64 {
+        row_checksum(key.baseAddress, key.count, value.baseAddress, value.count)
+    }
+
+    /// Whether a value of a mirror is the checksum of that row.
+    static func matches(_ stored: UnsafeRawBufferPointer, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
+        stored.count == MemoryLayout<UInt64>.size && stored.loadUnaligned(as: UInt64.self) == ofRow(key, value)
+    }
+}
+
+/// The checksums of all tables at one commit. It is the only row of the table `checksums`, in the machine's byte order like LMDB's pages:
+///
+///     transaction id (8) | for each table: length of the name (1), name, count (8), sum (8) | checksum of all that (8)
+struct StoredChecksums: Equatable {
+    static let table = "checksums"
+    static let key = Array("tables".utf8)
+
+    /// LMDB's id of the commit. If the file has a later one, a program without checksums has written to it.
+    var transactionID: UInt64
+    var tables: [String: TableChecksum] = [:]
+
+    /// The prefix sorts mirrors away from their tables in LMDB's list of tables, so that one damaged entry cannot hide both.
+    static func mirror(of table: String) -> String { "#" + table }
+
+    static func isInternal(_ table: String) -> Bool { table == Self.table || table.hasPrefix("#") }
+
+    static func encode(transactionID: UInt64, _ tables: some Collection<(name: [UInt8], checksum: TableChecksum)>) -> [UInt8] {
+        var row = [UInt8](repeating: 0, count: tables.reduce(16) { $0 + 17 + $1.name.count })
+        row.withUnsafeMutableBytes { bytes in
+            bytes.storeBytes(of: transactionID, as: UInt64.self)
+            var offset = 8
+            for (name, checksum) in tables {
+                bytes[offset] = UInt8(name.count)
+                name.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: bytes[(offset + 1)...]).copyMemory(from: $0) }
+                offset += 17 + name.count
+                bytes.storeBytes(of: checksum.count, toByteOffset: offset - 16, as: UInt64.self)
+                bytes.storeBytes(of: checksum.sum, toByteOffset: offset - 8, as: UInt64.self)
+            }
+            bytes.storeBytes(of: checksum(UnsafeRawBufferPointer(rebasing: bytes[..<offset])), toByteOffset: offset, as: UInt64.self)
+        }
+        return row
+    }
+
+    /// - Returns: Nil for a damaged row.
+    init?(decoding bytes: UnsafeRawBufferPointer) {
+        func number(at offset: Int) -> UInt64 { bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self) }
+        let end = bytes.count - 8
+        guard end >= 8, number(at: end) == Self.checksum(UnsafeRawBufferPointer(rebasing: bytes[..<end])) else { return nil }
+        transactionID = number(at: 0)
+        var offset = 8
+        while offset < end {
+            let nameEnd = offset + 1 + Int(bytes[offset])
+            guard nameEnd + 16 <= end else { return nil }
+            let name = String(decoding: bytes[(offset + 1)..<nameEnd], as: UTF8.self)
+            tables[name] = TableChecksum(count: number(at: nameEnd), sum: number(at: nameEnd + 8))
+            offset = nameEnd + 16
+        }
+    }
+
+    private static func checksum(_ bytes: UnsafeRawBufferPointer) -> UInt64 { row_checksum(nil, 0, bytes.baseAddress, bytes.count) }
+}

@@ -1,0 +1,145 @@
+import CLMDB
+import Glibc
+import Synchronization
+
+/// Rewrites the checksummed tables of an environment into a new file while it is in use, and puts that file in the old one's place.
+///
+/// Rows are copied one by one, not page by page as `mdb_env_copy2` does: the unused part of a page still holds deleted rows.
+public struct Compaction {
+    public enum Failure: Error, Equatable {
+        /// A table was emptied meanwhile, as the installation of a snapshot does.
+        case interrupted
+        /// A long read transaction kept the old file in use.
+        case busy
+    }
+
+    /// LMDB keeps the pages of an open transaction in memory.
+    private static let batchByteCount = 8 << 20
+    /// Writers wait while at most about so many changed rows are copied, unless they change rows faster than they can be copied.
+    private static let finalChangesMax = 2_000
+    private static let roundsMax = 20
+
+    private let source: Environment
+    private let target: Environment
+    private let tables: [MDB_dbi: (source: RawTable, target: RawTable)]
+
+    /// Blocks until the new file is in use. Only one may run at a time. After an error the old file is still in use.
+    ///
+    /// - Parameter timeout: How long to wait for long read transactions to end.
+    /// - Throws: ``Failure``, ``FileDamage``, ``LMDBError``.
+    public static func run(_ source: Environment, timeout: Duration = .seconds(30)) throws {
+        removeLeftovers(in: source.path)
+        defer { removeLeftovers(in: source.path) }
+        source.holdingWriterLock { source.ledger.changes = [] }
+        defer { source.holdingWriterLock { source.ledger.changes = nil } }
+        let compaction = try Compaction(source)
+        try compaction.copyRows()
+        let deadline = ContinuousClock.now + timeout
+        while true {
+            for _ in 0..<roundsMax {
+                let changes = try source.holdingWriterLock(compaction.takeChanges)
+                try compaction.copy(changes)
+                if changes.count <= finalChangesMax { break }
+            }
+            if try source.holdingWriterLock(compaction.finish) { return }
+            guard .now < deadline else { throw Failure.busy }
+            usleep(500_000)
+        }
+    }
+
+    /// Removes the files of a compaction that a crash has interrupted.
+    public static func removeLeftovers(in path: String) {
+        for name in ["data.mdb", "lock.mdb"] { unlink("\(directory(in: path))/\(name)") }
+        rmdir(directory(in: path))
+    }
+
+    private static func directory(in path: String) -> String { path + "/compacting" }
+
+    private init(_ source: Environment) throws {
+        var (configuration, flags) = (Environment.Configuration(path: Self.directory(in: source.path)), UInt32(0))
+        mdb_env_get_flags(source.environment, &flags)
+        configuration.durability = flags & UInt32(MDB_NOMETASYNC) == 0 ? .everyCommit : .noMetaSync
+        configuration.mapSizeBytes = source.mapSize.load(ordering: .relaxed)
+        (self.source, target) = (source, try Environment(configuration))
+        let pairs = zip(source.checksummedTables.map(\.table), try target.openChecksummedTables(source.checksummedTables.map(\.request)))
+        precondition(pairs.allSatisfy { $0.database == $1.database && $0.mirror == $1.mirror }, "the environment has no other tables")
+        tables = Dictionary(uniqueKeysWithValues: pairs.map { ($0.database, ($0, $1)) })
+    }
+
+    private func copyRows() throws {
+        try source.readFile { reader, _ in
+            for (request, table) in target.checksummedTables {
+                var txn: WriteTransaction?
+                var byteCount = 0
+                try reader.forEachRow(of: request.name) { key, value in
+                    var open = if let open = txn.take() { open } else { try target.beginWrite() }
+                    try table.append(key, value, in: &open)
+                    byteCount += key.byteCount + value.byteCount
+                    if byteCount < Self.batchByteCount {
+                        txn = consume open
+                    } else {
+                        try open.commit()
+                        byteCount = 0
+                    }
+                }
+                try txn.take()?.commit()
+            }
+        }
+    }
+
+    private func takeChanges() throws -> Set<ChecksumLedger.Change> {
+        guard let changes = exchange(&source.ledger.changes, with: []) else { throw Failure.interrupted }
+        return changes
+    }
+
+    private func copy(_ changes: Set<ChecksumLedger.Change>) throws {
+        try source.read { old in
+            try target.write { new in
+                for change in changes {
+                    // Mirrors follow their tables.
+                    guard let (from, to) = tables[change.database] else { continue }
+                    let key = change.key
+                    if let value = try from.get(key.span.bytes, in: old) {
+                        try to.put(key.span.bytes, value, in: &new)
+                    } else {
+                        try to.delete(key.span.bytes, in: &new)
+                    }
+                }
+            }
+        }
+    }
+
+    /// - Returns: False if a reader still uses the old file.
+    private func finish() throws -> Bool {
+        try copy(try takeChanges())
+        guard target.contentChecksum == source.contentChecksum else { throw FileDamage("a row changed while it was copied") }
+        try target.synchronize()
+        let isSwapped = try source.gate.withoutTransactions(waitingMilliseconds: 20) {
+            guard rename(DataDirectory.dataFile(in: target.path), DataDirectory.dataFile(in: source.path)) == 0 else {
+                throw LMDBError.last(during: "compaction")
+            }
+            // Best effort: the lock file holds no data, and the next opening resets it.
+            rename(target.path + "/lock.mdb", source.path + "/lock.mdb")
+            for environment in [source, target] { environment.freeParkedReaders() }
+            // The target closes the old file when it goes.
+            swap(&source.environment, &target.environment)
+            swap(&source.dataFile, &target.dataFile)
+            source.mapSize.store(target.mapSize.load(ordering: .relaxed), ordering: .relaxed)
+        }
+        guard isSwapped else { return false }
+        do { try DataDirectory.synchronize(source.path, isNew: false) } catch {
+            // A crash could bring the old file back, and lose every later commit.
+            source.areWritesLost.store(true, ordering: .relaxed)
+            throw error
+        }
+        return true
+    }
+}
+
+extension Environment {
+    fileprivate func holdingWriterLock<Result>(_ body: () throws -> Result) rethrows -> Result {
+        gate.enterWrite()
+        defer { gate.leaveWrite() }
+        return try body()
+    }
+}

@@ -1,0 +1,155 @@
+import Glibc
+
+/// Walks the B-trees of one commit with `pread`, and checks every offset and page number before it uses one. So no damage can crash it.
+///
+/// Each page may be reached once, over all trees that one walk visits. It holds one page for each level, and one bit for each page of the file.
+final class TreeWalk {
+    typealias Bytes = UnsafeRawBufferPointer
+    typealias Visit = (_ key: Bytes, _ value: Bytes) throws -> Void
+
+    enum Kind {
+        case table
+        case catalog
+        /// Its keys are numbers.
+        case freePages
+    }
+
+    private struct Node {
+        let key: Bytes
+        let flags: UInt16
+        /// The length of the value in a leaf; the child's page number in a branch.
+        let number: UInt64
+        /// What follows the key in a leaf: the value, or the number of its first overflow page.
+        let content: Bytes
+    }
+
+    /// Called with the number of bytes after each read from the file.
+    var didRead: (Int) throws -> Void = { _ in }
+
+    private let descriptor: Int32
+    private let meta: FileLayout.Meta
+    /// The file may end before `meta.lastPage`: LMDB does not write pages that it frees in the transaction that made them.
+    let filePageCount: UInt64
+    private var visited: [UInt64]
+    private let pages: UnsafeMutableRawBufferPointer
+    private var overflow: [UInt8] = []
+    private var (kind, rowCount) = (Kind.table, UInt64(0))
+
+    init(descriptor: Int32, meta: FileLayout.Meta) throws {
+        var status = stat()
+        guard fstat(descriptor, &status) == 0 else { throw LMDBError.last(during: "read of the data file") }
+        (self.descriptor, self.meta) = (descriptor, meta)
+        filePageCount = UInt64(status.st_size / meta.pageSize)
+        visited = Array(repeating: 0, count: Int(filePageCount / 64) + 1)
+        pages = .allocate(byteCount: (FileLayout.depthMax + 1) * meta.pageSize, alignment: 16)
+    }
+
+    deinit { pages.deallocate() }
+
+    /// Visits the rows of a tree in order.
+    ///
+    /// - Parameter skip: Called where rows cannot be read. The walk goes on behind them unless it throws.
+    func walk(_ tree: FileLayout.Tree, _ kind: Kind, skip: (String) throws -> Void, _ visit: Visit) throws {
+        (self.kind, rowCount) = (kind, 0)
+        // The bits that choose the order of keys. The free list has `MDB_INTEGERKEY`, and the environment's flags beside it.
+        if (kind == .freePages ? tree.flags & 0x7E ^ 0x08 : tree.flags) != 0 { try skip("its flags are wrong") }
+        if !tree.isEmpty {
+            guard (1...FileLayout.depthMax).contains(tree.depth) else { return try skip("its depth is wrong") }
+            try walk(page: tree.root, level: tree.depth, from: nil, below: nil, skip, visit)
+        }
+        if rowCount != tree.rowCount || tree.isEmpty && tree.depth != 0 { try skip("it has \(rowCount) of \(tree.rowCount) rows") }
+    }
+
+    /// - Returns: False if the page does not exist or was claimed before.
+    func claim(_ page: UInt64, isFree: Bool = false) -> Bool {
+        guard page >= 2, page <= meta.lastPage else { return false }
+        guard page < filePageCount else { return isFree }
+        let (word, bit) = (Int(page / 64), UInt64(1) << (page % 64))
+        defer { visited[word] |= bit }
+        return visited[word] & bit == 0
+    }
+
+    private func walk(page number: UInt64, level: Int, from lower: Bytes?, below upper: Bytes?, _ skip: (String) throws -> Void, _ visit: Visit) throws {
+        let space = UnsafeMutableRawBufferPointer(rebasing: pages[(level * meta.pageSize)..<((level + 1) * meta.pageSize)])
+        guard claim(number), try read(page: number, as: level > 1 ? .branch : .leaf, into: space) else { return try skip("page \(number) is unreadable") }
+        let page = Bytes(space)
+        let (offsetsEnd, nodesStart) = (Int(page.loadUnaligned(fromByteOffset: 12, as: UInt16.self)), Int(page.loadUnaligned(fromByteOffset: 14, as: UInt16.self)))
+        guard offsetsEnd > FileLayout.pageHeaderByteCount, offsetsEnd % 2 == 0, offsetsEnd <= nodesStart, nodesStart <= page.count else {
+            return try skip("page \(number) is unreadable")
+        }
+        let count = (offsetsEnd - FileLayout.pageHeaderByteCount) / 2
+        var (previous, usedByteCount) = (Bytes?.none, 0)
+        for index in 0..<count {
+            guard let node = node(index, of: page, from: nodesStart, isLeaf: level == 1) else {
+                try skip("a row of page \(number) is unreadable")
+                continue
+            }
+            usedByteCount += (FileLayout.nodeHeaderByteCount + node.key.count + node.content.count + 1) & ~1
+            // LMDB never looks at the first key of a branch.
+            if level == 1 || index > 0 {
+                let isAbove = previous.map { precedes($0, node.key) } ?? lower.map { !precedes(node.key, $0) } ?? true
+                let isBelow = index < count - 1 || upper.map { precedes(node.key, $0) } ?? true
+                if !isAbove || !isBelow { try skip("the keys of page \(number) are out of order") }
+                previous = node.key
+            }
+            if level == 1 {
+                if try !visitRow(node, visit) { try skip("a row of page \(number) is unreadable") }
+            } else {
+                let next = index + 1 < count ? self.node(index + 1, of: page, from: nodesStart, isLeaf: false)?.key : upper
+                try walk(page: node.number, level: level - 1, from: index == 0 ? lower : node.key, below: next, skip, visit)
+            }
+        }
+        // LMDB keeps the nodes of a page packed, and moves them by these numbers when it writes.
+        if usedByteCount != page.count - nodesStart { try skip("the rows of page \(number) do not fill it") }
+    }
+
+    private func node(_ index: Int, of page: Bytes, from start: Int, isLeaf: Bool) -> Node? {
+        func field(_ offset: Int) -> UInt16 { page.loadUnaligned(fromByteOffset: offset, as: UInt16.self) }
+        let offset = Int(field(FileLayout.pageHeaderByteCount + 2 * index))
+        let keyStart = offset + FileLayout.nodeHeaderByteCount
+        guard offset >= start, keyStart <= page.count else { return nil }
+        let (flags, keyEnd) = (field(offset + 4), keyStart + Int(field(offset + 6)))
+        let number = UInt64(field(offset)) | UInt64(field(offset + 2)) << 16 | (isLeaf ? 0 : UInt64(flags) << 32)
+        let end = keyEnd + (!isLeaf ? 0 : flags & FileLayout.overflowFlag != 0 ? 8 : Int(number))
+        guard end <= page.count, keyEnd - keyStart <= RawTable.keyByteCountMax, keyEnd > keyStart || !isLeaf else { return nil }
+        return Node(key: Bytes(rebasing: page[keyStart..<keyEnd]), flags: flags, number: number, content: Bytes(rebasing: page[keyEnd..<end]))
+    }
+
+    /// - Returns: False if the row cannot be read.
+    private func visitRow(_ node: Node, _ visit: Visit) throws -> Bool {
+        if node.flags == (kind == .catalog ? FileLayout.tableFlag : 0) {
+            rowCount += 1
+            try visit(node.key, node.content)
+            return true
+        }
+        guard node.flags == FileLayout.overflowFlag, kind != .catalog else { return false }
+        let (first, end) = (node.content.loadUnaligned(as: UInt64.self), FileLayout.pageHeaderByteCount + Int(node.number))
+        // The header comes first, so that a wrong length allocates nothing.
+        let header = UnsafeMutableRawBufferPointer(rebasing: pages[..<FileLayout.pageHeaderByteCount])
+        guard first < filePageCount, try read(page: first, as: .overflow, into: header) else { return false }
+        let pageCount = UInt64(header.loadUnaligned(fromByteOffset: 12, as: UInt32.self))
+        guard end <= Int(pageCount) * meta.pageSize, (first..<first + pageCount).allSatisfy({ claim($0) }) else { return false }
+        if overflow.count < end { overflow = Array(repeating: 0, count: end) }
+        var buffer = exchange(&overflow, with: [])
+        defer { overflow = buffer }
+        return try buffer.withUnsafeMutableBytes { space in
+            guard try read(page: first, as: .overflow, into: UnsafeMutableRawBufferPointer(rebasing: space[..<end])) else { return false }
+            rowCount += 1
+            try visit(node.key, Bytes(rebasing: space[FileLayout.pageHeaderByteCount..<end]))
+            return true
+        }
+    }
+
+    private func read(page number: UInt64, as kind: FileLayout.PageKind, into space: UnsafeMutableRawBufferPointer) throws -> Bool {
+        guard try FileLayout.read(descriptor, into: space, at: Int(number) * meta.pageSize) else { return false }
+        try didRead(space.count)
+        return space.loadUnaligned(as: UInt64.self) == number && space.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == kind.rawValue
+    }
+
+    private func precedes(_ a: Bytes, _ b: Bytes) -> Bool {
+        if kind == .freePages { return a.count == 8 && b.count == 8 && a.loadUnaligned(as: UInt64.self) < b.loadUnaligned(as: UInt64.self) }
+        guard let first = a.baseAddress, let second = b.baseAddress else { return false }
+        let order = memcmp(first, second, min(a.count, b.count))
+        return order < 0 || order == 0 && a.count < b.count
+    }
+}
