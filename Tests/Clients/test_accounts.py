@@ -9,6 +9,7 @@ import boto3
 import pytest
 from botocore.exceptions import ClientError
 
+from harness.syncs import failing_syncs
 from support.cluster import Cluster
 from support.node import Node
 from support.operator import conclave, refusal
@@ -92,6 +93,20 @@ def test_a_new_key_is_shown_as_people_read_it(node):
     lines = dict(line.split() for line in done.stdout.splitlines()[:3])
     assert client(node, lines).list_secrets()["SecretList"] == []
     assert lines["secret_access_key"] not in node.log.read_text()
+
+
+def test_every_node_takes_a_new_key_at_once(tmp_path):
+    cluster, trigger = Cluster(tmp_path), tmp_path / "trigger"
+    try:
+        leader, (slow, _) = cluster.start().leader_and_others()
+        assert slow.stop() == 0
+        slow.start(same_port=True, environment=failing_syncs("state/data.mdb", trigger, seconds=1))
+        cluster.wait_until_healthy()
+        trigger.touch()
+        key = ask(leader, "create")
+        assert client(slow, key).list_secrets()["SecretList"] == []
+    finally:
+        cluster.end()
 
 
 def test_every_node_refuses_a_closed_account_at_once(tmp_path):

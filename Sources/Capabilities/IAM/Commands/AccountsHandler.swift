@@ -15,12 +15,18 @@ struct AccountsHandler: Sendable {
         let accounts = Accounts(try node.services())
         switch request {
         case .list: return AdminHandler.Answer(json: AccountList(accounts: try await accounts.list()))
-        case .create(let number, let alias): return AdminHandler.Answer(showing: try await accounts.create(number, alias: alias))
-        case .createRootKey(let account): return AdminHandler.Answer(showing: try await accounts.createRootKey(of: account))
+        case .create(let number, let alias): return await show(try await accounts.create(number, alias: alias))
+        case .createRootKey(let account): return await show(try await accounts.createRootKey(of: account))
         case .setDisabled(let isDisabled, let account): try await accounts.setDisabled(isDisabled, account)
         case .disableRootKey(let id, let account): try await accounts.disableRootKey(id, of: account)
         }
         return AdminHandler.Answer(error: try await node.spread())
+    }
+
+    /// Waits until every node takes the new key. A node that lags must not cost the only chance to see the secret, so that is no error.
+    private func show(_ key: AccessKey) async -> AdminHandler.Answer {
+        _ = try? await node.spread()
+        return AdminHandler.Answer(showing: key)
     }
 
     func answer(_ request: ProviderRequest) async throws -> AdminHandler.Answer {
