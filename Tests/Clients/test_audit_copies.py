@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 
 import pytest
@@ -253,4 +254,4 @@ def test_copies_have_a_limit_of_their_own_and_a_failure_to_copy_fails_no_call(pa
     read_through(source)
     done = run(holder, "cluster", "remove", "--node", 1)
     assert done.returncode == 0 and "No other node could copy the audit records" in done.stderr
-    assert "records are missing" in search(holder, name).stderr
+    assert re.search(r"[Aa]t least \d+ (records|later ones) are missing", search(holder, name).stderr)  # The holder may have a partial copy.
