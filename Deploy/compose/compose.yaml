@@ -2,7 +2,7 @@
 name: conclave
 
 x-node: &node
-  image: ${CONCLAVE_IMAGE:-conclave:0.9.0}
+  image: ${CONCLAVE_IMAGE:-conclave:0.10.0}
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -14,7 +14,8 @@ x-node: &node
   healthcheck:
     test: [CMD, conclave, cluster, members]
     interval: 5s
-    start_period: 60s
+    # A node verifies its whole state file before it answers.
+    start_period: 30m
 
 x-settings: &settings
   CONCLAVE_LISTEN: 0.0.0.0:8443
@@ -56,7 +57,7 @@ services:
   # Runs the functions that rotate secrets. It needs a key, and so starts only when asked for.
   runner:
     profiles: [runner]
-    image: ${CONCLAVE_RUNNER_IMAGE:-conclave-runner:0.9.0}
+    image: ${CONCLAVE_RUNNER_IMAGE:-conclave-runner:0.10.0}
     command: [function, runner, --work-dir=/var/cache/conclave-runner]
     restart: unless-stopped
     init: true

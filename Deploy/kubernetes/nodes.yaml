@@ -56,7 +56,7 @@ spec:
               app.kubernetes.io/name: conclave
       containers:
         - name: conclave
-          image: conclave:0.9.0
+          image: conclave:0.10.0
           env:
             - name: POD_NAME
               valueFrom:
@@ -98,11 +98,11 @@ spec:
               containerPort: 8444
             - name: ops
               containerPort: 9100
-          # A node that joins may have to wait for the others.
+          # A node that joins may have to wait for the others, and every node verifies its whole state file before it listens.
           startupProbe:
             httpGet: {path: /metrics, port: ops}
             periodSeconds: 5
-            failureThreshold: 60
+            failureThreshold: 360
           # Without a majority no node is ready, and a restart would not help: so this asks only whether the node answers.
           livenessProbe:
             httpGet: {path: /metrics, port: ops}

@@ -27,7 +27,7 @@ DENIED = "AccessDeniedException"
 
 @pytest.fixture
 def last() -> str:
-    return previous("--last")
+    return previous("--0.8")
 
 
 def manual(heading: str) -> str:

@@ -42,7 +42,7 @@ def save(tmp_path: Path) -> Iterator[Callable[[Node], OldSnapshot]]:
 
 @pytest.fixture
 def last_release() -> str:
-    return previous("--last")
+    return previous("--0.8")
 
 
 @pytest.fixture(params=["this release", *long_cases("last release")])

@@ -202,7 +202,7 @@ def test_a_long_list_is_counted_also_after_a_restart(regions, node, store):
 
 @LONG
 def test_beside_the_last_release(tmp_path):
-    last = previous("--last")
+    last = previous("--0.8")
     regions = Regions(tmp_path, away_binary=last)
     new, old = regions.home, regions.away
 

@@ -165,7 +165,7 @@ def test_each_use_of_the_key_is_on_record_under_the_key(make_node):
 
 
 def test_while_the_upgrade_is_held_the_last_release_can_run_every_function(make_node):
-    last = previous("--last")
+    last = previous("--0.8")
     node = make_node(binary=last).start()
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     arn = register(node, variables=VARIABLES)

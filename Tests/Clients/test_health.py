@@ -6,9 +6,9 @@ import shutil
 
 import pytest
 
+from harness.syncs import failing_syncs
 from support import findings
 from support.cluster import Cluster
-from support.disk import failing_syncs
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import START_SECONDS, new_name, new_value

@@ -213,7 +213,7 @@ def test_one_cursor_tells_of_secrets_and_of_the_parameters_that_the_caller_may_r
 @LONG
 @pytest.mark.timeout(300)
 def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path):
-    last = previous("--last")
+    last = previous("--0.8")
     cluster, new, name = Cluster(tmp_path, binary=last), executable(), new_path()
 
     def upgrade(node: Node) -> Any:

@@ -358,7 +358,7 @@ def test_a_region_that_is_restored_catches_up_and_deletes_nothing(regions, home,
 
 
 def test_a_region_of_the_last_release_is_understood(tmp_path, value):
-    regions = Regions(tmp_path, away_binary=previous("--last"))
+    regions = Regions(tmp_path, away_binary=previous("--0.8"))
     try:
         new, old = regions.home.client(), regions.away.client()
         kms, key = new_key(regions.home)

@@ -14,7 +14,7 @@ from support.contents import everything, plain
 from support.marks import LONG
 from support.node import START_SECONDS, Node
 from support.operator import conclave
-from support.release import ENTRIES, LEFT, LEVEL, all_parameters, previous, status, unpack
+from support.release import ENTRIES, LEFT, LEVEL, VERSION, all_parameters, previous, status, unpack
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -134,7 +134,7 @@ def test_one_node_alone_goes_on_by_itself_and_can_not_go_back(left: Any) -> None
         assert node.stop() == 0
     node.start()
     done = conclave("cluster", "upgrade", "--activate", "--data-dir", node.data)
-    assert "is at release 0.9.0" in done.stdout and "nothing to do" in done.stdout, done.stdout + done.stderr
+    assert f"is at release {VERSION}" in done.stdout and "nothing to do" in done.stdout, done.stdout + done.stderr
     assert "The upgrade is finished." in done.stdout, done.stdout
     assert node.stop() == 0
     node.binary = old

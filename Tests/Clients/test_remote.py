@@ -362,7 +362,7 @@ def test_commands_that_stay_on_the_node_refuse_an_endpoint(world, command):
 
 @LONG
 def test_a_node_of_the_last_release_answers_patterns(make_node):
-    node = make_node(binary=previous("--last"))
+    node = make_node(binary=previous("--0.8"))
     node.start(options=["--audit", "true"])
     for name in ("prod/a", "dev/a"):
         node.client().create_secret(Name=name, SecretString=new_value())

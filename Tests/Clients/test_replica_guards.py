@@ -62,7 +62,7 @@ def apart(tmp_path: Path) -> Iterator[Regions]:
 @pytest.fixture
 def mixed(tmp_path: Path) -> Iterator[Regions]:
     """The second runs the last release."""
-    last = previous("--last")
+    last = previous("--0.8")
     with paired(tmp_path, away_binary=last) as made:
         yield made
 

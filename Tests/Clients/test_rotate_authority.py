@@ -297,7 +297,7 @@ def test_a_region_that_cannot_be_dialled_rotates_and_follows(tmp_path, make_node
 
 @LONG
 def test_the_old_authority_stays_while_a_region_runs_the_last_release(tmp_path, value):
-    regions = Regions(tmp_path, away_binary=previous("--last"))
+    regions = Regions(tmp_path, away_binary=previous("--0.8"))
     try:
         rotate(regions.home, "--no-wait")
         reached(regions.home, waiting_for_nodes=[])

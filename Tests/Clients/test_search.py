@@ -231,7 +231,7 @@ def test_a_replica_in_another_region_knows_the_authors(tmp_path: Any) -> None:
 @LONG
 @pytest.mark.about("replicas")
 def test_a_region_of_the_last_release_gets_no_author_and_is_searched_with_list_secrets(tmp_path: Any) -> None:
-    regions = Regions(tmp_path, away_binary=previous("--last"))
+    regions = Regions(tmp_path, away_binary=previous("--0.8"))
     try:
         for name in "prod/Stripe", "prod/db", "dev/stripe":
             regions.home.client().create_secret(Name=name, SecretString=new_value(), AddReplicaRegions=[{"Region": regions.away.region}])

@@ -204,7 +204,7 @@ def test_a_function_takes_no_principal_that_does_not_exist(node, principal):
 
 
 def test_the_policy_of_a_function_of_the_last_release_goes_on_working(make_node):
-    old = previous("--last")
+    old = previous("--0.8")
     node = make_node(binary=old).start()
     function, who = register(node), user(node)
     let_in(node, function, who.arn)

@@ -212,7 +212,7 @@ def test_a_cluster_that_is_down_at_the_start_is_an_error(node):
 
 
 def test_clients_poll_the_last_release_and_watch_after_its_upgrade(make_node, watch):
-    old = make_node(binary=previous("--last")).start()
+    old = make_node(binary=previous("--0.8")).start()
     assert "upgrade all its nodes to release 0.9.0" in refusal(old, "db")
     old.client().create_secret(Name="db", SecretString="one")
     program = ("--restart", "--refresh-seconds", 1, "--format", "json", "--env", "A=db", "--", "sh", "-c", 'echo "$A"; exec sleep 600')

@@ -434,7 +434,7 @@ def test_a_following_region_signs_people_in_without_its_home_and_a_restore_reviv
 
 
 def test_enable_waits_for_the_upgrade(make_node, provider):
-    node = make_node(binary=previous("--last"))
+    node = make_node(binary=previous("--0.8"))
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.start().data).returncode == 0
     node.stop()
     node.binary = executable()

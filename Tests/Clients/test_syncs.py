@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import pytest
 
-from support.disk import failing_syncs
+from harness.syncs import failing_syncs
 from support.node import new_token, new_value
 from support.wire import Closed
 

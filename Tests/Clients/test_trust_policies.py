@@ -223,7 +223,7 @@ def test_a_trust_policy_for_a_public_issuer_must_restrict_who_gets_in(node, prov
 
 @LONG
 def test_stored_providers_and_trust_policies_outlast_the_upgrade(make_node, signer, tmp_path: Path):
-    old = previous("--last")
+    old = previous("--0.8")
     node = make_node(tmp_path, binary=old, options=WATCHED).start()
     entra, github, google = (Issuer(node, signer, name) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE))
     assert entra.arn == f"{PROVIDERS}sts.example.org/tenant"

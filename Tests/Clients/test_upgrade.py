@@ -15,7 +15,7 @@ from support.load import Load
 from support.marks import IS_LONG, LONG
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
-from support.release import LEVEL, has_one_state, previous, status
+from support.release import LEVEL, VERSION, has_one_state, previous, status
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -77,7 +77,7 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     for node in cluster.nodes:
         change_release(cluster, node, new, load)
         seen = status(new, node)
-        assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, "0.9.0"}
+        assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, VERSION}
     assert "nothing to do" in findings.follow(findings.wait_for_finding(first, "upgrade-held"))
     findings.wait_for_no_finding(first, "upgrade-held")
     load.goes_on()
@@ -86,7 +86,11 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     load.end()
     wait_for(lambda: has_one_state(read_status(last.data)), START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
-    assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (LEVEL, ["0.9.0"] * 3)
+    assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (LEVEL, [VERSION] * 3)
+    # No false alarm, though the old release has written to files with checksums.
+    assert conclave("cluster", "verify", "--data-dir", last.data).returncode == 0
+    assert not any("state-d" in line["code"] for node in cluster.nodes for line in findings.logged(node))
+    assert not any((node.data / "state-damage").exists() for node in cluster.nodes)
 
 
 @LONG
@@ -97,8 +101,8 @@ def test_what_is_new_begins_by_itself_and_keeps_old_programs_out(cluster: Cluste
         node.binary = executable()
         node.start(same_port=True)
         if node is cluster.nodes[0]:
-            assert "0.9.0 on node 1" in findings.wait_for_finding(node, "upgrade-unfinished")["text"]
-            assert "older release" in findings.shown(cluster.nodes[1], "upgrade-unfinished")[0]["text"]
+            assert f"{VERSION} on node 1" in findings.wait_for_finding(node, "upgrade-unfinished")["text"]
+            assert findings.shown(cluster.nodes[1], "upgrade-unfinished")
     findings.wait_for_no_finding(cluster.nodes[0], "upgrade-unfinished")
     wait_for(lambda: read_status(cluster.nodes[0].data)["level"] == LEVEL, START_SECONDS, "the level to rise")
     late = Node(cluster.directory / "late", binary=old, port=free_ports(1)[0])

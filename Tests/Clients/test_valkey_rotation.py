@@ -286,7 +286,7 @@ def test_any_password_and_name_stay_text(server: Server) -> None:
 
 
 def test_a_runner_of_the_release_before_says_that_it_lacks_the_function(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    old = release.previous("--last")
+    old = release.previous("--0.8")
     monkeypatch.setattr("support.runner.executable", lambda: old)
     client, name = own_node.client(), new_name()
     client.create_secret(Name=name, SecretString="{}")

@@ -289,7 +289,7 @@ def test_a_cursor_is_good_on_every_node_until_the_majority_is_lost(tmp_path, fol
 
 
 def test_the_call_is_unknown_until_the_upgrade_is_finished(make_node):
-    last = previous("--last")
+    last = previous("--0.8")
     node = make_node(binary=last)
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     for binary in (last, executable()):

@@ -258,7 +258,7 @@ def test_two_nodes_whose_clocks_differ_serve_reads_and_say_so(tmp_path):
 
 @LONG
 def test_nodes_of_the_last_release_are_witnesses(tmp_path):
-    old = previous("--last")
+    old = previous("--0.8")
     cluster = Cluster(tmp_path, binary=old)
     try:
         new = cluster.start().nodes[0]

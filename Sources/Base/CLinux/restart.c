@@ -14,6 +14,7 @@
 
 static const char *restart_program;
 static char *const *restart_arguments;
+static const char *crash_marker;
 static _Thread_local volatile sig_atomic_t guard_depth;
 
 static const int crash_signals[] = {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP};
@@ -52,7 +53,7 @@ int linux_restart(void) {
 static void handle_crash(int number, siginfo_t *info, void *context) {
     (void)context;
     int is_own = info->si_code > 0 || info->si_pid == getpid();
-    if (is_own && guard_depth > 0) {
+    if (is_own && guard_depth > 0 && open(crash_marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) >= 0) {
         static const char line[] = "{\"level\":\"critical\",\"message\":\"the node crashed while it used its state file, and restarts to verify it\"}\n";
         ssize_t written = write(STDERR_FILENO, line, sizeof line - 1);
         (void)written;
@@ -62,7 +63,8 @@ static void handle_crash(int number, siginfo_t *info, void *context) {
     raise(number);
 }
 
-void linux_restart_on_guarded_crash(void) {
+void linux_restart_on_guarded_crash(const char *marker) {
+    crash_marker = marker;
     struct sigaction action = {.sa_sigaction = handle_crash, .sa_flags = SA_SIGINFO | SA_ONSTACK};
     for (size_t i = 0; i < sizeof crash_signals / sizeof *crash_signals; i++) {
         sigaction(crash_signals[i], &action, &previous_actions[crash_signals[i]]);

@@ -1,4 +1,4 @@
 /// The release that this program is.
 package enum Release {
-    package static let version = "0.9.0"
+    package static let version = "0.10.0"
 }

@@ -28,6 +28,8 @@ public struct Compaction {
     /// - Parameter timeout: How long to wait for long read transactions to end.
     /// - Throws: ``Failure``, ``FileDamage``, ``LMDBError``.
     public static func run(_ source: Environment, timeout: Duration = .seconds(30)) throws {
+        // The directory may have been deleted under the open file.
+        _ = try DataDirectory.prepare(source.path)
         removeLeftovers(in: source.path)
         defer { removeLeftovers(in: source.path) }
         source.holdingWriterLock { source.ledger.changes = [] }
@@ -121,7 +123,7 @@ public struct Compaction {
             // Best effort: the lock file holds no data, and the next opening resets it.
             rename(target.path + "/lock.mdb", source.path + "/lock.mdb")
             for environment in [source, target] { environment.freeParkedReaders() }
-            // The target closes the old file when it goes.
+            // The target closes the old file when it is deallocated.
             swap(&source.environment, &target.environment)
             swap(&source.dataFile, &target.dataFile)
             source.mapSize.store(target.mapSize.load(ordering: .relaxed), ordering: .relaxed)

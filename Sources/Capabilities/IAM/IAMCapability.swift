@@ -6,7 +6,7 @@ package import State
 
 /// Accounts, their users, roles and policies, and the sessions of STS.
 package struct IAMCapability: Capability {
-    package static var state: StateDescription { .none }
+    package static var state: StateDescription { StateDescription(salvage: { try $0.salvageIdentities() }) }
     package static var services: [Service] { [.iam, .securityTokens] }
     package static var commands: [any ParsableCommand.Type] { [AccountCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }

@@ -12,6 +12,8 @@ package enum ProposalFailure: Error, Hashable, Sendable, CustomStringConvertible
     case needsUpgrade
     /// Refused before it entered the log: no majority of the nodes agrees with this node's clock. Retry on another node.
     case clocksDiffer
+    /// Refused before it entered the log: this node's state is damaged, or differs from the majority's. Retry on another node.
+    case stateUntrusted
     /// It may or may not be applied: its time was over, or the node stopped, while the mutation was on its way.
     case outcomeUnknown
 
@@ -24,6 +26,7 @@ package enum ProposalFailure: Error, Hashable, Sendable, CustomStringConvertible
         case .needsUpgrade:
             "not every node of the cluster runs a release that can do this, or the upgrade is held; conclave cluster upgrade says what is missing"
         case .clocksDiffer: "this node's clock is more than five minutes from those of other nodes; set the clocks, or retry on another node"
+        case .stateUntrusted: "the state of this node is damaged or differs from the majority's; use another node, and see 'conclave status'"
         case .outcomeUnknown: "it is not known whether the change was made; look before you try again"
         }
     }

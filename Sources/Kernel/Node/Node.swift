@@ -47,6 +47,8 @@ package final class Node: ReplicatedLog {
     package struct Listener: Sendable {
         /// The node stops for good, and the process should end.
         package var halted: @Sendable (HaltReason) -> Void
+        /// See `Applier.Listener.handleFailure`. Called on the apply thread.
+        var handleApplyFailure: @Sendable (any Error) -> Bool = { _ in false }
 
         package init(halted: @escaping @Sendable (HaltReason) -> Void) { self.halted = halted }
     }
@@ -91,12 +93,13 @@ package final class Node: ReplicatedLog {
         let post = DriverPost(eventLoop: eventLoop)
         // What waits for the disk is bounded by the core: by what a leader leaves uncommitted, and by what it has under way to a follower.
         let log = LogThread(opened.take(), byteCountMax: .max) { event in post.run { $0.logSays(event) } }
-        let applier = Applier(
-            stateMachine: store, appliedIndex: opened.state.applied.raw, logger: logger,
-            listener: Applier.Listener(applied: { book.applied($0, $1) }, advanced: { post.run { $0.applierAdvanced() } }, hashed: { hashes.add($1, at: $0) }),
-            fatal: fatal)
+        var applied = Applier.Listener(
+            applied: { book.applied($0, $1) }, advanced: { post.run { $0.applierAdvanced() } }, hashed: { hashes.add($1, at: $0) })
+        applied.checksummed = { hashes.add(checksum: $1, at: $0, isPeriodic: $2) }
+        applied.handleFailure = listener.handleApplyFailure
+        let applier = Applier(stateMachine: store, appliedIndex: opened.state.applied.raw, logger: logger, listener: applied, fatal: fatal)
         let snapshots = SnapshotDepot(
-            directory: settings.snapshotDirectory, store: store, id: settings.id, founding: settings.founding, logger: logger
+            directory: settings.snapshotDirectory, store: store, id: settings.id, founding: settings.founding, hashes: hashes, logger: logger
         ) { news in
             post.run { driver in
                 switch news {
@@ -171,6 +174,7 @@ package final class Node: ReplicatedLog {
             completion(.failure(failure))
             return nil
         }
+        guard store.isTrusted else { return refuse(.stateUntrusted) }
         let needsReserve = isDiskLow || clusterDiskLow.load(ordering: .relaxed)
         if needsReserve, mutation.command.revocation == nil { return refuse(.diskFull) }
         var mutation = mutation
@@ -213,6 +217,7 @@ package final class Node: ReplicatedLog {
     }
 
     package func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) {
+        guard store.isTrusted else { return completion(.failure(.stateUntrusted)) }
         if board.isReadableNow { return completion(.success(())) }
         let deadline = BootClock.now + .milliseconds(settings.requestMilliseconds)
         switch intake.add(ClientRead(deadline: deadline, client: completion)) {
@@ -223,10 +228,11 @@ package final class Node: ReplicatedLog {
         }
     }
 
-    package var isReadableNow: Bool { board.isReadableNow }
+    package var isReadableNow: Bool { board.isReadableNow && store.isTrusted }
 
     /// Asked often, it stays low: a look at the cluster is taken in the background when the last one is a while ago.
     package var stalenessMilliseconds: UInt64? {
+        guard store.isTrusted else { return nil }
         if board.isReadableNow { return 0 }
         let age = board.currentAsOf.map { BootClock.now.elapsed(since: $0) }
         if age.map({ $0 > Self.freshFor }) ?? true, !isLooking.exchange(true, ordering: .relaxed) {
@@ -273,6 +279,9 @@ package final class Node: ReplicatedLog {
     /// The core's commit index. Unlike the board's copy, it moves on while the state's disk hangs. On the event loop.
     var commitIndex: UInt64 { driver.value.core.commit.raw }
 
+    /// Nil unless the entry is committed and still in the log. On the event loop.
+    func committedTerm(at index: UInt64) -> UInt64? { index <= commitIndex ? driver.value.core.term(at: LogIndex(index))?.raw : nil }
+
     /// Takes the node out of the consensus for the rest of the process. Requests fail at once from then on. On the event loop.
     func stopConsensus() { driver.value.stop() }
 
@@ -310,6 +319,8 @@ package final class Node: ReplicatedLog {
 
     /// Free bytes on the log's file system; nil if it cannot tell.
     package var freeByteCount: Int? { space.freeByteCount }
+    package var reserveFreeByteCount: Int { settings.reserveFreeByteCount }
+
     /// Whether less than the reserve is free here.
     package var isDiskLow: Bool { space.isLow || applier.isStalled }
 

@@ -44,7 +44,17 @@ package struct DataDirectory: Sendable {
         return access(credential, F_OK) == 0 ? credential : sealKeyFile
     }
     /// The replicated state.
-    var stateDirectory: String { path + "/state" }
+    package var stateDirectory: String { path + "/state" }
+    /// Where a repair builds the next state.
+    package var newStateDirectory: String { path + "/state.new" }
+    /// The state that the last repair has replaced.
+    package var damagedStateDirectory: String { path + "/state.damaged" }
+    /// See ``DamageRecord``.
+    package var damageFile: String { path + "/state-damage" }
+    /// Exists from a crash inside a transaction until the start that follows has found out why.
+    package var crashMarkerFile: String { path + "/state-crash" }
+    /// Exists while a majority of the nodes agrees on another state than this node's.
+    package var outvotedFile: String { path + "/state-differs" }
     /// The log of mutations.
     var logDirectory: String { path + "/log" }
     /// The audit trail, on a node that keeps one.

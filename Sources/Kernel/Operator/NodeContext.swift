@@ -17,6 +17,7 @@ package final class NodeContext: Sendable {
     package let logger: Logger
     package let findings: FindingBoard
     let flags: [StatusFlag]
+    let isCompacting = Atomic(false)
     private let preparations: [any Sendable]
     private let openServices = Mutex<Services?>(nil)
 

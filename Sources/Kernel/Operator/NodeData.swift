@@ -20,23 +20,36 @@ package struct NodeData {
 
     package init(directory: DataDirectory, store: StateStore, node: NodeID, reserveFreeByteCount: Int) throws {
         self.store = store
-        guard let tag = UInt64(store.keyring.clusterID.prefix(16), radix: 16) else { preconditionFailure("a cluster id is 32 hexadecimal digits") }
-        var settings = NodeSettings(
-            logDirectory: directory.logDirectory, snapshotDirectory: directory.snapshotDirectory, clusterTag: tag, id: node,
-            incarnation: try IncarnationCounter.next(path: directory.incarnationFile),
-            // Node 1 made the cluster; every other one was let in by it.
-            founding: node == NodeID(1) ? Membership(voters: [node]) : .none)
-        settings.reserveFreeByteCount = reserveFreeByteCount
-        self.settings = settings
+        settings = try directory.nodeSettings(keyring: store.keyring, node: node, reserveFreeByteCount: reserveFreeByteCount)
     }
 }
 
 extension DataDirectory {
-    package func openStore(keyring: Keyring, region: String, schema: Schema) throws -> StateStore {
-        var configuration = Environment.Configuration(path: stateDirectory)
+    /// Begins a new incarnation of the node.
+    package func nodeSettings(keyring: Keyring, node: NodeID, reserveFreeByteCount: Int = 0) throws -> NodeSettings {
+        guard let tag = UInt64(keyring.clusterID.prefix(16), radix: 16) else { preconditionFailure("a cluster id is 32 hexadecimal digits") }
+        var settings = NodeSettings(
+            logDirectory: logDirectory, snapshotDirectory: snapshotDirectory, clusterTag: tag, id: node,
+            incarnation: try IncarnationCounter.next(path: incarnationFile),
+            // Node 1 made the cluster; every other one was let in by it.
+            founding: node == NodeID(1) ? Membership(voters: [node]) : .none)
+        settings.reserveFreeByteCount = reserveFreeByteCount
+        return settings
+    }
+
+    /// Verifies the state, and opens it.
+    ///
+    /// - Parameter path: Another directory than ``stateDirectory``.
+    /// - Throws: ``StateDamage``, and as `StateStore.init`.
+    package func openStore(keyring: Keyring, region: String, schema: Schema, at path: String? = nil) throws -> StateStore {
+        var configuration = Environment.Configuration(path: path ?? stateDirectory)
         // The log has every entry, so the last commit may be lost in a crash of the machine; see `Applier`.
         configuration.durability = .noMetaSync
-        return try StateStore(environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: region), schema: schema)
+        Compaction.removeLeftovers(in: configuration.path)
+        try StateStore.verifyFile(in: configuration.path, schema: schema)
+        return try StateDamage.translating {
+            try StateStore(environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: region), schema: schema)
+        }
     }
 }
 

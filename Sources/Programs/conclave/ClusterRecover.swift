@@ -39,7 +39,13 @@ struct ClusterRecover: AsyncParsableCommand {
         try directory.lock()
         let keyring = try await seal.keyring(of: directory)
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
-        let store = try directory.openStore(keyring: keyring, region: try directory.region(), schema: Conclave.schema)
+        let store: StateStore
+        do {
+            if let verdict = DamageRecord(in: directory), verdict.repair == nil { throw StateDamage(cause: verdict.cause) }
+            store = try directory.openStore(keyring: keyring, region: try directory.region(), schema: Conclave.schema)
+        } catch let damage as StateDamage {
+            throw CommandFailure(description: "\(damage); recover another node, or use 'conclave operator snapshot restore --salvage'")
+        }
         let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: 0)
         guard let own = try data.store.node(identity.node) else {
             throw CommandFailure(description: "node \(identity.node) never caught up with its cluster; recover another one, or restore a snapshot")

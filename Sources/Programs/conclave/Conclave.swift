@@ -70,8 +70,8 @@ struct OperatorGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "operator", abstract: "Set up and maintain a node.",
         subcommands: sorted(
-            [OperatorInit.self, RotateKeys.self, RotateAuthority.self] + Conclave.capabilities.flatMap { $0.operatorCommands },
-            as: "init seal rotate-keys rotate-authority close open snapshot"))
+            [OperatorInit.self, RotateKeys.self, RotateAuthority.self, Compact.self] + Conclave.capabilities.flatMap { $0.operatorCommands },
+            as: "init seal rotate-keys rotate-authority close open snapshot compact"))
 }
 
 struct ClusterGroup: AsyncParsableCommand {

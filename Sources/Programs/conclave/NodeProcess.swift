@@ -29,13 +29,13 @@ internal import struct Raft.NodeID
 
 /// A node from its start to its stop.
 struct NodeProcess {
-    private let settings: ServeSettings
-    private let directory: DataDirectory
-    private let logger: Logger
+    let settings: ServeSettings
+    let directory: DataDirectory
+    let logger: Logger
     private let certificate = ServedCertificate()
     private let clientTrust = ClientTrust()
     private let api = APIPresence()
-    private let findings: FindingBoard
+    let findings: FindingBoard
 
     init(_ settings: ServeSettings) {
         self.settings = settings
@@ -49,6 +49,7 @@ struct NodeProcess {
     /// Opens the data, serves until a signal asks for the stop, and closes the data.
     func run() async throws {
         let process = ProcessEvents()
+        ProcessRestart.prepare()
         let slips = Variables.unknown(among: Variables.names, settings: ServeSettings.names).map { Logger.MetadataValue.string($0) }
         if !slips.isEmpty { logger.warning("environment variables that are no settings are ignored", metadata: ["variables": .array(slips)]) }
         // Before the node joins or opens anything.
@@ -61,11 +62,15 @@ struct NodeProcess {
             try directory.lock()
         }
         for file in [directory.addressFile, directory.opsAddressFile] { unlink(file) }
-        guard let (keyring, opening) = try await openKeyring(process) else { return logger.notice("stopped") }
+        guard case (let keyring, var opening)? = try await openKeyring(process) else { return logger.notice("stopped") }
         let region = try directory.region()
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
         try directory.mendAuthorityCertificate(identity.authorityPEM)
-        let store = try directory.openStore(keyring: keyring, region: region, schema: Conclave.schema)
+        guard let store = try await openVerifiedStore(keyring, region, identity, process, records: &opening) else {
+            if process.stopCause == .closed { try ProcessRestart.now() }
+            if case .node(let reason) = process.stopCause { throw CommandFailure(description: reason) }
+            return logger.notice("stopped")
+        }
         let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: settings.reserveFreeByteCount)
         let work = EventLoopWork()
         // Never shut down: the look-up of a peer's name may end after everything else.
@@ -77,7 +82,12 @@ struct NodeProcess {
         // At once if the trail is known to be on: the start may still fail.
         let isOn = trail?.recording.isOn == true
         for record in opening where isOn { _ = trail?.append(record, on: nodeGroup.next()) }
-        let member = try await start(data, identity, regions, trail, closer, on: nodeGroup.next(), process)
+        let member: ClusterMember
+        do { member = try await start(data, identity, regions, trail, closer, on: nodeGroup.next(), process) } catch let damage as StateDamage {
+            // Only the log can tell that a sound state is too old.
+            try record(damage)
+            try ProcessRestart.now()
+        }
         let copier = TrailCopier(
             member: member, store: store, trail: trail, in: directory, retention: settings.auditRetention,
             reserveByteCount: settings.reserveFreeByteCount, logger: logger)
@@ -90,7 +100,7 @@ struct NodeProcess {
             flags: Conclave.statusFlags, findings: findings, prepared: prepared, logger: logger)
         try await run(node, identity, audit, work, process)
         await member.close()
-        if process.stopCause == .closed { try Closing.startAnew() }
+        if process.stopCause == .closed { try ProcessRestart.now() }
         if case .node = process.stopCause {
             // Best effort: without the file, the other nodes tell it again at its next start.
             if try store.node(identity.node)?.state != .active { try? TextFile.write("", to: directory.removedMarkerFile) }
@@ -184,12 +194,12 @@ struct NodeProcess {
             throw CommandFailure(
                 description: "node \(identity.node) was removed from the cluster and cannot come back; join again with an empty data directory")
         }
-        var configuration = ClusterMember.Configuration(
-            node: data.settings, identity: identity, identityFile: directory.identityFile, knownNodesFile: directory.knownNodesFile,
-            upgradeHoldFile: directory.upgradeHoldFile, listenHost: settings.peerHost, listenPort: settings.peerPort,
-            peerAddress: settings.peerAdvertise, version: Release.version)
+        var configuration = memberConfiguration(data.settings, identity)
         configuration.keyringFile = directory.keyringFile
         configuration.logConflictFile = directory.logConflictFile
+        configuration.outvotedFile = directory.outvotedFile
+        if settings.takesShortSchedules { configuration.verificationInterval = .seconds(5) }
+        configuration.onDamage = { restart(after: $0, source: $1, process) }
         configuration.joinAddresses = settings.joinAddresses
         configuration.protocols = regions.protocols
         configuration.guests = regions.guests
@@ -210,6 +220,13 @@ struct NodeProcess {
                 // Each peer may say so.
                 ended: { process.stop(.node($0)) })
         }
+    }
+
+    func memberConfiguration(_ node: NodeSettings, _ identity: NodeIdentity) -> ClusterMember.Configuration {
+        ClusterMember.Configuration(
+            node: node, identity: identity, identityFile: directory.identityFile, knownNodesFile: directory.knownNodesFile,
+            upgradeHoldFile: directory.upgradeHoldFile, listenHost: settings.peerHost, listenPort: settings.peerPort,
+            peerAddress: settings.peerAdvertise, version: Release.version)
     }
 
     /// A removed node votes until the membership has changed, and the others may need its vote for that very change.
@@ -233,7 +250,7 @@ struct NodeProcess {
     }
 
     /// Says which address it is that the system does not give.
-    private static func listening<Server>(_ setting: String, _ host: String, _ port: Int, _ start: () async throws -> Server) async throws -> Server {
+    static func listening<Server>(_ setting: String, _ host: String, _ port: Int, _ start: () async throws -> Server) async throws -> Server {
         do {
             return try await start()
         } catch let error as IOError {
@@ -279,6 +296,7 @@ struct NodeProcess {
                 tls.replace(with: try TLSContext.api(credential: try credential(record, store, at: now.millisecondsSince1970 / 1_000)))
             })
         api.isListening = true
+        enableRestartAfterCrash()
         if !process.isStopping { try announce(server, member) }
 
         // After months without power, the certificate that was issued without a confirmed clock has already expired.
@@ -295,7 +313,7 @@ struct NodeProcess {
         await server.shutdown(grace: isClosing ? .zero : .seconds(Int64(settings.shutdownGraceSeconds)))
     }
 
-    private func startOps(_ responder: OpsResponder, _ shares: OpenFileShares) async throws -> HTTPServer? {
+    func startOps(_ responder: OpsResponder, _ shares: OpenFileShares) async throws -> HTTPServer? {
         guard let address = settings.opsAddress else { return nil }
         var configuration = HTTPServer.Configuration()
         configuration.host = address.host

@@ -14,14 +14,16 @@ extension OpsPages {
         let role = "\(facts.role)"
         let isLed = facts.leader != nil && (facts.role == .leader || facts.role == .follower)
         let isDiskHanging = member.isDiskHanging
-        let canApply = !isDiskHanging && !member.node.applier.isInstalling
+        let isTrusted = node.store.isTrusted
+        let canApply = isTrusted && !isDiskHanging && !member.node.applier.isInstalling
         let canServe = isLed && canApply && api.isListening && member.node.clock.isPlausible && node.trail?.refusesCalls != true
         let verdict = member.node.clock.verdict
         let clock = verdict.isContradicted ? #","clock":"\#(verdict.rawValue)""# : ""
         let trail = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
         let disk = isDiskHanging ? #","disk":"hangs""# : ""
+        let state = isTrusted ? "" : #","state":"untrusted""#
         let (status, leader) = (canServe ? "ok" : "unavailable", facts.leader.map(\.description) ?? "null")
-        let line = #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)\#(disk)}"#
+        let line = #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)\#(disk)\#(state)}"#
         return OpsResponder.Health(canServe: canServe, line: line)
     }
 

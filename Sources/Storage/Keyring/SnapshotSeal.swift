@@ -65,6 +65,21 @@ package struct SnapshotOpener: ~Copyable {
             throw .notAuthentic
         }
     }
+
+    /// Decrypts the next frame even if it was altered. Each row of such a frame must prove itself by its own seal.
+    ///
+    /// - Parameter isCut: The file ends within the frame, so it has no tag.
+    package mutating func openDamaged(_ sealed: RawSpan, isLast: Bool, isCut: Bool) -> (plaintext: [UInt8], isAuthentic: Bool) {
+        let (nonce, aad) = frames.next(isLast: isLast)
+        var plaintext: [UInt8] = []
+        if (try? AESGCM.open(sealed, key: frames.key.bytes, nonce: nonce.span.bytes, aad: aad.span.bytes, into: &plaintext)) != nil {
+            return (plaintext, true)
+        }
+        // GCM encrypts in counter mode, so sealing the ciphertext gives the plaintext. The new tag is dropped.
+        plaintext = []
+        AESGCM.seal(sealed, key: frames.key.bytes, nonce: nonce.span.bytes, aad: RawSpan(), appendingTo: &plaintext)
+        return (plaintext.dropLast(Self.overheadByteCount * (isCut ? 1 : 2)), false)
+    }
 }
 
 /// Key, place and count of the frames of one image.

@@ -33,7 +33,7 @@ class Cluster(NodeGroup[Node]):
     def __init__(self, directory: Path, binary: Optional[str] = None, options: Sequence[str] = ()) -> None:
         """`binary`: the program that nodes begin with, if not today's. Operators have today's. `options`: for each node."""
         self.directory = Path(directory)
-        self._binary = binary
+        self.binary = binary
         self._options = options
         self.nodes: list[Node] = []
         # Held during a call that is not repeatable, and by who kills nodes underneath it.
@@ -58,7 +58,7 @@ class Cluster(NodeGroup[Node]):
         self._made += 1
         port, peer_port = free_ports(2)
         return Node(
-            self.directory / f"node-{self._made}", port=port, peer_address=f"127.0.0.1:{peer_port}", log_level="info", binary=self._binary,
+            self.directory / f"node-{self._made}", port=port, peer_address=f"127.0.0.1:{peer_port}", log_level="info", binary=self.binary,
             options=self._options)
 
     def join(self, members: Sequence[str] = (), through: Sequence[str] = ()) -> Node:

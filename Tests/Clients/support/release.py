@@ -27,7 +27,8 @@ from support.programs import skip
 
 LEFT = Path(__file__).parents[1] / "releases"
 # The newest.
-LEVEL = 8
+LEVEL = 9
+VERSION = "0.10.0"
 # How many entries of the log the state's hash covers: two of those at which nodes compare their states.
 ENTRIES = 128
 DENIAL = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:DeleteSecret", "Resource": "*"}
@@ -35,7 +36,7 @@ POLICY = json.dumps({"Version": "2012-10-17", "Statement": [DENIAL]})
 
 
 def previous(*options: str) -> str:
-    """The executable of the first release, or with "--last" of the last one before this. Skips the test if it is missing."""
+    """The executable of the first release, or of the one that an option of ./Cluster/previous names. Skips the test if it is missing."""
     found = subprocess.run([REPOSITORY / "Cluster" / "previous", *options], capture_output=True, text=True)
     if found.returncode != 0:
         assert "there is no executable" in found.stderr, found.stderr

@@ -21,6 +21,20 @@ struct StateHashesTests {
         #expect(good.divergence(from: [good.all, good.all], voterCount: 3) == nil)
     }
 
+    @Test("by the checksums of the rows, at the latest entry that both have marked")
+    func checksums() {
+        let (own, peer) = (told([64: "a"]), told([64: "a"]))
+        own.add(checksum: 1, at: 70, isPeriodic: false)
+        peer.add(checksum: 1, at: 71, isPeriodic: false)
+        #expect(own.compare(changes: peer.all, checksums: peer.recentChecksums) == nil)
+        #expect(own.compare(changes: peer.all, checksums: nil) == .init(index: 64, isEqual: true, coversRows: false))
+        own.add(checksum: 2, at: 80, isPeriodic: true)
+        peer.add(checksum: 3, at: 80, isPeriodic: true)
+        for index: UInt64 in 81..<90 { peer.add(checksum: index, at: index, isPeriodic: false) }
+        #expect(own.compare(changes: peer.all, checksums: peer.recentChecksums) == .init(index: 80, isEqual: false, coversRows: true))
+        #expect(own.divergence(fromChecksums: [peer.recentChecksums, peer.recentChecksums], voterCount: 3) == 80)
+    }
+
     @Test("not while those who say so are no majority, or do not agree, or speak of other entries")
     func noMajority() {
         let mine = told([64: "a"])

@@ -93,6 +93,18 @@ struct AccessTests {
         #expect(office.iam.policies(ofRole: app) == nil)
         #expect(office.iam.trust(ofRole: "app") == nil)
     }
+    @Test("a user whose group is missing may do nothing, and a salvage disables it") func missingGroup() throws {
+        var office = Office()
+        let (ann, bob) = (try office.user("ann").identity, try office.user("bob").identity)
+        var user = try #require(office.iam.users[id: ann.id])
+        user.groups = ["AGPAGONE"]
+        office.iam.put(user)
+        #expect(office.iam.policies(ofUser: ann.id) == nil)
+        #expect(office.iam.disableIncompleteIdentities() == [ann.arn])
+        #expect([ann, bob].map { office.iam.users[id: $0.id]?.inlinePolicies.map(\.name) } == [["DisabledBySalvage"], []])
+        #expect(office.iam.disableIncompleteIdentities() == [])
+    }
+
     @Test("a session can be narrowed down to a managed policy, also to one of AWS's") func policiesOfSessions() throws {
         var office = Office()
         let own = try office.policy("read")

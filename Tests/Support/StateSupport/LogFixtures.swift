@@ -53,7 +53,7 @@ final class RecordingStateMachine: ReplicatedStateMachine {
     func stateHash(in transaction: borrowing WriteTransaction) throws -> Digest { SHA256.hash(RawSpan()) }
     /// Not sealed, in this machine.
     func openMutation(_ sealed: [UInt8]) throws -> Mutation { try Mutation(decoding: sealed.span.bytes) }
-    func install(snapshot path: String, willShow: (UInt64) -> Void) throws -> SnapshotSummary { preconditionFailure("nobody proposes one") }
+    func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void) throws -> SnapshotSummary { preconditionFailure("nobody proposes one") }
 
     func store(_ deferred: DeferredDebts, in transaction: inout WriteTransaction) {}
 

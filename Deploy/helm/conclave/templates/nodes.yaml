@@ -92,11 +92,12 @@ spec:
               exec:
                 command: [/usr/bin/conclave, kubernetes, leave]
           # A node that joins may have to wait for the others.
+          # A node verifies its whole state file before it listens.
           startupProbe:
             httpGet: {path: /metrics, port: ops}
             periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 60
+            failureThreshold: 360
           # Without a majority no node is ready, and a restart would not help: so this asks only whether the node answers.
           livenessProbe:
             httpGet: {path: /metrics, port: ops}

@@ -1,4 +1,4 @@
-/// Runs the program again in the same process, so that a supervisor sees it go on.
+/// Runs the program again in the same process, so that its supervisor sees no exit.
 #ifndef CLINUX_RESTART_H
 #define CLINUX_RESTART_H
 
@@ -8,8 +8,9 @@ void linux_prepare_restart(const char *program, char *const *arguments);
 /// Replaces the process image. Async-signal-safe. Returns an error number if it fails.
 int linux_restart(void);
 
-/// From now on, a crash of a thread that is inside a guarded section calls `linux_restart`. Other crashes end the process as before.
-void linux_restart_on_guarded_crash(void);
+/// From now on, a crash of a thread that is inside a guarded section creates the file `marker` and calls `linux_restart`. Other
+/// crashes end the process as before. The string must stay valid.
+void linux_restart_on_guarded_crash(const char *marker);
 
 /// Marks code that follows pointers read from a file, which damage to that file can crash. Sections nest.
 void linux_enter_guarded_section(void);

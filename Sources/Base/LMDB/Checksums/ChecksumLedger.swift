@@ -29,11 +29,14 @@ final class ChecksumLedger: @unchecked Sendable {
     /// The changes since a ``Compaction`` last took them. Nil if none runs, or if a table was emptied meanwhile.
     var changes: Set<Change>?
 
-    private var storage: MDB_dbi = 0
+    /// The table of the stored checksums.
+    private(set) var storage: MDB_dbi = 0
+    /// Whether the next commit must store them.
+    var isChanged = false
+
     /// Both by LMDB's table number.
     private var committed: [TableChecksum] = []
     private var current: [TableChecksum] = []
-    private var isChanged = false
 
     func open(_ tables: [(table: Table, checksum: TableChecksum)], storage: MDB_dbi, isCurrent: Bool, isChanged: Bool) {
         self.tables = tables.map(\.table)

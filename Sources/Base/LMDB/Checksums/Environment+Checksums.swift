@@ -1,4 +1,5 @@
 import CLMDB
+import Glibc
 import Synchronization
 
 /// LMDB has no checksums of its own: a flipped bit in a key makes a row vanish without an error. These tables notice that.
@@ -27,9 +28,10 @@ extension Environment {
                 return RawTable(database: database, environmentID: id)
             }
             let storage = try open(StoredChecksums.table)
-            let key = StoredChecksums.key
+            let (key, uncheckedKey) = (StoredChecksums.key, StoredChecksums.uncheckedKey)
             let stored = try storage.get(key.span.bytes, in: txn)?.withUnsafeBytes { StoredChecksums(decoding: $0) }
             var isCurrent = (stored?.transactionID ?? 0) + 1 == mdb_txn_id(transaction)
+            if try storage.contains(uncheckedKey.span.bytes, in: txn) { isCurrent = false }
             var (opened, tables): ([(table: ChecksumLedger.Table, checksum: TableChecksum)], [RawTable]) = ([], [])
             for request in requests {
                 let table = try open(request.name)
@@ -61,8 +63,20 @@ extension Environment {
                     try table.didChange(key, from: nil, to: TableChecksum.ofRow(key, value), isAppended: true, in: &txn)
                 }
             }
+            try setUnchecked(false, in: &txn)
             ledger.isCurrent.store(true, ordering: .relaxed)
         }
+    }
+
+    /// Marks the rows as coming from a source that may be damaged. If the mark is there at the next opening, ``hasChecksums`` is false.
+    public func setUnchecked(_ isUnchecked: Bool, in txn: inout WriteTransaction) throws(LMDBError) {
+        let (table, key) = (RawTable(database: ledger.storage, environmentID: id), StoredChecksums.uncheckedKey)
+        if isUnchecked {
+            try table.put(key.span.bytes, key.span.bytes.extracting(first: 0), in: &txn)
+        } else {
+            try table.delete(key.span.bytes, in: &txn)
+        }
+        ledger.isChanged = true
     }
 
     /// One number for the rows of all tables at the last commit. Environments with the same rows have the same one.
@@ -79,6 +93,14 @@ extension Environment {
 
     /// - Parameter handler: Called inside the transaction that meets damage. It must not block.
     public func onDamage(_ handler: (@Sendable () -> Void)?) { ledger.onDamage.withLock { $0 = handler } }
+
+    /// Whether the open file has lost its name, so that it would be gone after a restart. A ``Compaction`` writes it again.
+    public func isFileDeleted() throws -> Bool {
+        try read { _ in
+            var status = stat()
+            return fstat(dataFile, &status) == 0 && status.st_nlink == 0
+        }
+    }
 
     /// Runs `body` on a snapshot of the last commit, which it can read both through LMDB and from the file.
     ///
@@ -98,7 +120,8 @@ extension Environment {
 
 extension RawTable {
     /// Unlike ``forEach(prefix:from:order:in:_:)``, it lets `visit` write to other tables.
-    fileprivate func forEachUnchecked(in transaction: OpaquePointer, _ visit: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) throws -> Void) throws {
+    fileprivate func forEachUnchecked(in transaction: OpaquePointer, _ visit: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) throws -> Void) throws
+    {
         var cursor: OpaquePointer?
         var status = mdb_cursor_open(transaction, database, &cursor)
         defer { mdb_cursor_close(cursor) }

@@ -23,12 +23,14 @@ struct TableChecksum: Equatable, Sendable {
     }
 }
 
-/// The checksums of all tables at one commit. It is the only row of the table `checksums`, in the machine's byte order like LMDB's pages:
+/// The checksums of all tables at one commit. It is a row of the table `checksums`, in the machine's byte order like LMDB's pages:
 ///
 ///     transaction id (8) | for each table: length of the name (1), name, count (8), sum (8) | checksum of all that (8)
 struct StoredChecksums: Equatable {
     static let table = "checksums"
     static let key = Array("tables".utf8)
+    /// A second, empty row exists while the rows are of unknown soundness: see ``Environment/setUnchecked(_:in:)``.
+    static let uncheckedKey = Array("unchecked".utf8)
 
     /// LMDB's id of the commit. If the file has a later one, a program without checksums has written to it.
     var transactionID: UInt64

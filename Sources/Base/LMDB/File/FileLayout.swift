@@ -90,8 +90,13 @@ enum FileLayout {
 
     /// - Returns: False if the file ends before the buffer is full, or if the disk cannot read the sector.
     static func read(_ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(LMDBError) -> Bool {
-        let count = pread(descriptor, buffer.baseAddress, buffer.count, offset)
-        guard count >= 0 || errno == EIO else { throw .last(during: "read of the data file") }
-        return count == buffer.count
+        // One failure may be a passing fault of the path to the disk.
+        for attempt in 0..<4 {
+            if attempt > 0 { usleep(250_000) }
+            let count = pread(descriptor, buffer.baseAddress, buffer.count, offset)
+            if count >= 0 { return count == buffer.count }
+            guard errno == EIO || errno == EINTR else { throw .last(during: "read of the data file") }
+        }
+        return false
     }
 }

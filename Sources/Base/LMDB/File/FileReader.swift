@@ -127,7 +127,7 @@ public final class FileReader {
     private func read(_ table: String, with walk: TreeWalk, _ visit: TreeWalk.Visit) throws -> TableChecksum? {
         guard let tree = trees[table] else { return nil }
         var checksum = TableChecksum()
-        try walk.walk(tree, .table, skip: { throw FileDamage("the table \(table.debugDescription) is damaged: \($0)") }) { key, value in
+        try walk.walk(tree, .table, skip: { throw FileDamage("\(Self.describe(table)) is damaged: \($0)") }) { key, value in
             checksum.replace(nil, with: TableChecksum.ofRow(key, value))
             try visit(key, value)
         }
@@ -151,7 +151,11 @@ public final class FileReader {
     }
 
     private static func mismatch(in table: String) -> FileDamage {
-        FileDamage("the rows of the table \(table.debugDescription) do not match its checksum")
+        FileDamage("the rows of \(describe(table)) do not match its checksum")
+    }
+
+    private static func describe(_ table: String) -> String {
+        table.hasPrefix("#") ? "the index of checksums for \(String(table.dropFirst()).debugDescription)" : "the table \(table.debugDescription)"
     }
 
     // MARK: Salvaging

@@ -69,11 +69,17 @@ final class TreeWalk {
         return visited[word] & bit == 0
     }
 
-    private func walk(page number: UInt64, level: Int, from lower: Bytes?, below upper: Bytes?, _ skip: (String) throws -> Void, _ visit: Visit) throws {
+    private func walk(page number: UInt64, level: Int, from lower: Bytes?, below upper: Bytes?, _ skip: (String) throws -> Void, _ visit: Visit)
+        throws
+    {
         let space = UnsafeMutableRawBufferPointer(rebasing: pages[(level * meta.pageSize)..<((level + 1) * meta.pageSize)])
-        guard claim(number), try read(page: number, as: level > 1 ? .branch : .leaf, into: space) else { return try skip("page \(number) is unreadable") }
+        guard claim(number), try read(page: number, as: level > 1 ? .branch : .leaf, into: space) else {
+            return try skip("page \(number) is unreadable")
+        }
         let page = Bytes(space)
-        let (offsetsEnd, nodesStart) = (Int(page.loadUnaligned(fromByteOffset: 12, as: UInt16.self)), Int(page.loadUnaligned(fromByteOffset: 14, as: UInt16.self)))
+        let (offsetsEnd, nodesStart) = (
+            Int(page.loadUnaligned(fromByteOffset: 12, as: UInt16.self)), Int(page.loadUnaligned(fromByteOffset: 14, as: UInt16.self))
+        )
         guard offsetsEnd > FileLayout.pageHeaderByteCount, offsetsEnd % 2 == 0, offsetsEnd <= nodesStart, nodesStart <= page.count else {
             return try skip("page \(number) is unreadable")
         }

@@ -7,19 +7,20 @@ enum KnownActions {
     private static let events = [
         "AcceptAuditLoss", "AcceptCrossAccountReplication", "AccountReceived", "ActivateUpgrade", "AddRegion", "AddSeal", "AllowProvider",
         "AuditCopiesDeleted", "AuditFileClosed", "AuditGap", "AuditLossAccepted", "AuditRecordsDeleted", "AuditRecordsLost",
-        "AuditRecordsNotForwarded", "BeginAuthorityRotation", "CloseCluster", "ClusterRecovered", "ClusterRestored", "CreateAccount",
+        "AuditRecordsNotForwarded", "BeginAuthorityRotation", "CloseCluster", "ClusterRecovered", "ClusterRestored", "CompactState", "CreateAccount",
         "CreateJoinToken", "CreateRegionToken", "CreateRootKey", "DeleteKey", "DisableAccount", "DisableRootKey", "DisableSignIn", "DistrustPods",
         "DrillSnapshot", "EnableAccount", "EnableSignIn", "EndSecretVersionDelete", "EndSignInSessions", "EnterShare", "ExpireParameter",
         "ExplainAccess", "FinishAuthorityRotation", "FollowAccounts", "HoldUpgrade", "InvokeFunction", "KeyRotationStopped", "LeaderChanged",
         "LeaveAccounts", "LendRootKey", "ListReplacedSecrets", "NewAuthorityInUse", "NewAuthorityTrusted", "NewKeysInUse", "NodeClosed", "NodeJoined",
         "NodeKeyChanged", "NodeOpened", "NodeUpdated", "NotifyParameterPolicy", "OldAuthorityDropped", "OldKeysDestroyed", "OpenNode", "PauseRegion",
         "ProviderKeysChanged", "ReadAuditTrail", "RefreshProviderKeys", "RefusedRequests", "RegionAuthorityChanged", "RegionPaired", "RemoveNode",
-        "RemoveProvider", "RemoveRegion", "RemoveSeal", "RenewSignIn", "RepairAuditTrail", "ReplaceAccount", "ReplicaOrphaned", "ReplicaTakenOver",
-        "ReplicationReceived", "ReplicationSent", "RestoreReplacedSecret", "RestoreSecretFromSnapshot", "ResumeRegion", "ResumeRotations",
-        "RotateClusterKeys", "RotateKey", "RotationAbandoned", "RotationFailed", "RotationStarted", "RotationSucceeded", "SaveSnapshot",
-        "ScheduleSnapshots", "ScheduledSnapshot", "SealRegistered", "SecretReplaced", "SessionKeyReplaced", "SetClusterAccount", "SetProviderKeys",
-        "ShareAccounts", "SignIn", "SignOut", "SnapshotProof", "StartLogging", "StopLogging", "SwitchAuditOff", "SwitchAuditOn", "TestRotationFailed",
-        "TestRotationStarted", "TestRotationSucceeded", "TestSeal", "TransferLeadership", "TrustPods", "UnidentifiedRequests", "UnsetClusterAccount",
+        "RemoveProvider", "RemoveRegion", "RemoveSeal", "RenewSignIn", "RepairAuditTrail", "RepairStates", "ReplaceAccount", "ReplicaOrphaned",
+        "ReplicaTakenOver", "ReplicationReceived", "ReplicationSent", "RestoreReplacedSecret", "RestoreSecretFromSnapshot", "ResumeRegion",
+        "ResumeRotations", "RotateClusterKeys", "RotateKey", "RotationAbandoned", "RotationFailed", "RotationStarted", "RotationSucceeded",
+        "SaveSnapshot", "ScheduleSnapshots", "ScheduledSnapshot", "SealRegistered", "SecretReplaced", "SessionKeyReplaced", "SetClusterAccount",
+        "SetProviderKeys", "ShareAccounts", "SignIn", "SignOut", "SnapshotProof", "StartLogging", "StateRepaired", "StopLogging", "SwitchAuditOff",
+        "SwitchAuditOn", "TestRotationFailed", "TestRotationStarted", "TestRotationSucceeded", "TestSeal", "TransferLeadership", "TrustPods",
+        "UnidentifiedRequests", "UnsetClusterAccount",
     ]
 
     /// - Returns: Nil for a known name, and for a pattern.

@@ -35,15 +35,12 @@ struct SnapshotArguments: ParsableArguments {
 }
 
 extension LocalSnapshot {
-    /// Opens the file and reads all of it.
-    func verified(by seal: SealOptions, sealKeyFile: String, schema: Schema) async throws -> (backup: Backup, key: SealKey, report: SnapshotReport) {
+    /// Opens the keys in the file.
+    func opened(by seal: SealOptions, sealKeyFile: String) async throws -> (backup: Backup, key: SealKey) {
         let sealed = try Backup.keyrings(path: path)
         let key = try await seal.key(for: sealed, keyFile: sealKeyFile)
-        let progress = ProgressLine("Checking the snapshot")
-        defer { progress.end() }
-        let backup: Backup
         do {
-            backup = try Backup(path: path, seal: key)
+            return (try Backup(path: path, seal: key), key)
         } catch KeyringError.wrongSeal {
             let given = seal.namesOther ? "that seal" : "the key in '\(sealKeyFile)'"
             let names = Set(sealed.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
@@ -52,6 +49,13 @@ extension LocalSnapshot {
         } catch KeyringError.notAuthentic {
             throw CommandFailure(description: "the keys in '\(address)' were altered; use another copy")
         }
+    }
+
+    /// Opens the file and reads all of it.
+    func verified(by seal: SealOptions, sealKeyFile: String, schema: Schema) async throws -> (backup: Backup, key: SealKey, report: SnapshotReport) {
+        let (backup, key) = try await opened(by: seal, sealKeyFile: sealKeyFile)
+        let progress = ProgressLine("Checking the snapshot")
+        defer { progress.end() }
         do { return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: address)) } catch {
             guard file != nil else { throw error }
             // The operator may have named only its prefix.

@@ -10,6 +10,7 @@ internal import Operator
 internal import Replicas
 internal import Rotation
 internal import Seals
+internal import Secrets
 internal import State
 internal import Telemetry
 
@@ -33,7 +34,8 @@ extension SnapshotCommands {
                     Secrets, access keys and the certificate authority are as they were when the snapshot was taken; what changed later is lost, \
                     and what was deleted later is back. Nodes of the old cluster do not belong to the new one: let new ones join. The new node \
                     goes on with the seal that has opened the snapshot, and with those that all nodes shared. Sessions of the old cluster do not \
-                    work in the new one. Rotations are paused until you run 'conclave rotation resume'.
+                    work in the new one. Rotations are paused until you run 'conclave rotation resume'. With --salvage, <file> may also be the \
+                    data directory of a stopped node.
 
                     Example:
                       conclave operator snapshot restore conclave.snapshot --seal-key-file seal.key --data-dir /var/lib/conclave
@@ -44,46 +46,44 @@ extension SnapshotCommands {
         @OptionGroup var arguments: SnapshotArguments
         @Option(help: "Directory for everything the node stores; it is created, or empty but for the seal key. (or CONCLAVE_DATA_DIR)")
         var dataDir: String?
+        @Flag(
+            name: .customLong("salvage"),
+            help: "Keep what is readable of a damaged snapshot, or of a stopped node's data directory given in its place, and list what is lost.")
+        var isSalvage = false
+
         @OptionGroup var seal: SealOptions
         @OptionGroup var firstNode: FirstNodeOptions
 
         func run() async throws {
             let directory = try DataDirectory(flag: dataDir)
-            let sealPath = try directory.sealKeyFile(flag: seal.sealKeyFile)
+            // A data directory that is salvaged may have its key inside.
+            let old = DataDirectory(path: arguments.file)
+            let isKeyInOld = old.holdsNode && access(directory.usualSealKeyFile, F_OK) != 0 && access(old.usualSealKeyFile, F_OK) == 0
+            let sealPath = try (isKeyInOld ? old : directory).sealKeyFile(flag: seal.sealKeyFile)
             let node = try firstNode.read()
             // What lies there already may be worth more than the snapshot.
             if let other = directory.names(besides: sealPath).min() {
                 throw CommandFailure(description: "'\(directory.path)' is not empty (it has '\(other)'); restore into a new directory")
             }
-            let snapshot = try await arguments.source.fetch(into: Self.place(beside: directory.path))
-            defer { withExtendedLifetime(snapshot) {} }
-            let (backup, key, report) = try await snapshot.verified(by: seal, sealKeyFile: sealPath, schema: Main.schema)
+            let source = try await RestoreSource(arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path, Main.schema)
             let making = try NodeMaking(in: directory, sealKeyFile: sealPath)
-            let (id, regions): (NodeID, [String])
+            let (restored, regions): (Restored, [String])
             do {
-                (id, regions) = try await restore(backup, region: report.region, as: node, to: directory, undo: making.undo)
+                (restored, regions) = try await restore(source, as: node, to: directory, undo: making.undo)
                 // The keyring file marks a directory as a node's, so everything else is in place before it gets its name.
-                try backup.keyring.write(to: directory.keyringFile, restoredWith: key, isFirst: !seal.namesOther)
+                try source.keyring.write(to: directory.keyringFile, restoredWith: source.key, isFirst: !seal.namesOther)
             } catch {
                 making.undo()
-                throw error
+                guard let damage = error as? StateDamage else { throw error }
+                let remedy = isSalvage ? "restore a snapshot instead" : "use another snapshot, or restore this one with --salvage"
+                throw CommandFailure(description: "'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
             }
+            guard arguments.format == .text else { return FileHandles.print(JSONText.line(restored)) }
             let start = directory.startCommand(sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
             let opening = seal.shares.isGiven ? "Then open it with: conclave operator open --shares --data-dir '\(directory.path)'\n" : ""
             let notes = opening + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n" + Self.note(on: regions)
-            FileHandles.print(
-                arguments.format == .json
-                    ? JSONText.line(
-                        Restored(
-                            clusterId: report.clusterId, region: report.region, node: id.raw, secrets: report.secrets,
-                            caFile: directory.authorityCertificateFile))
-                    : "Restored \(report.sentence)\nThis is node \(id), and the only one. Start it with: \(start)\n" + notes)
-        }
-
-        /// Where a download has room: in the data directory, or where that will be made.
-        private static func place(beside directory: String) -> String {
-            guard access(directory, F_OK) != 0 else { return directory }
-            return (directory.hasPrefix("/") ? "/" : "./") + directory.split(separator: "/").dropLast().joined(separator: "/")
+            let summary = source.report.map { "Restored \($0.sentence)\n" } ?? restored.salvageText
+            FileHandles.print(summary + "This is node \(restored.node), and the only one. Start it with: \(start)\n" + notes)
         }
 
         /// The cluster that was saved may still run, and be the one that other regions hear.
@@ -96,14 +96,15 @@ extension SnapshotCommands {
                 """
         }
 
-        /// - Returns: The id of the new node, and the paired regions.
+        /// - Returns: What is printed, and the paired regions.
         private func restore(
-            _ backup: Backup, region: String, as node: FirstNode, to directory: DataDirectory, undo: @escaping @Sendable () -> Void
-        ) async throws -> (NodeID, [String]) {
-            let progress = ProgressLine("Restoring the snapshot")
+            _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory, undo: @escaping @Sendable () -> Void
+        ) async throws -> (Restored, [String]) {
+            let progress = ProgressLine(isSalvage ? "Salvaging" : "Restoring the snapshot")
             defer { progress.end() }
-            let store = try directory.openStore(keyring: backup.keyring, region: region, schema: Main.schema)
-            try store.install(backup)
+            let (keyring, region) = (source.keyring, source.region)
+            let store = try directory.openStore(keyring: keyring, region: region, schema: Main.schema)
+            let losses = try source.fill(store)
             progress.update("Making the first node")
             try store.separateFromOriginal()
             guard let id = try store.clusterRecord()?.nextNodeID else {
@@ -113,12 +114,15 @@ extension SnapshotCommands {
             let key = try PrivateKey.generateP256()
             try await Refounding(data, undo: undo).begin(as: try node.record(key: key), at: WallClock.now)
             guard let cluster = try store.clusterRecord() else { preconditionFailure("it was there a moment ago") }
-            try NodeIdentity(first: id, key: key, of: cluster, keyring: backup.keyring, now: WallClock.seconds)
-                .write(to: directory.identityFile, keyring: backup.keyring)
+            try NodeIdentity(first: id, key: key, of: cluster, keyring: keyring, now: WallClock.seconds)
+                .write(to: directory.identityFile, keyring: keyring)
             try TextFile.write(region + "\n", to: directory.regionFile)
             try TextFile.write(cluster.trustedPEM, to: directory.authorityCertificateFile)
             try CertificateNames.write(node.certificateNames, to: directory)
-            return (id, try store.regions().map(\.region.name))
+            let restored = Restored(
+                clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secretCount()),
+                caFile: directory.authorityCertificateFile, lost: losses)
+            return (restored, try store.regions().map(\.region.name))
         }
 
         private struct Restored: Encodable {
@@ -128,6 +132,13 @@ extension SnapshotCommands {
             let secrets: UInt64
             let caFile: String
             let rotationsPaused = true
+            /// Nil without `--salvage`.
+            let lost: [Salvage.Loss]?
+
+            var salvageText: String {
+                let list = (lost ?? []).map { "  \($0.subject.asOneLine): \($0.text.asOneLine)\n" }.joined()
+                return "Salvaged \(secrets) \(secrets == 1 ? "secret" : "secrets"). " + (list.isEmpty ? "No loss was found.\n" : "Losses:\n" + list)
+            }
         }
     }
 }

@@ -18,7 +18,7 @@ package struct DrillFailure: Error, CustomStringConvertible {
 }
 
 extension Backup {
-    /// Restores the whole cluster into a scratch state, compares all rows with those of the file, and opens every value.
+    /// Restores the whole cluster into a scratch state, compares all rows with those of the file, and opens every sealed row and every value.
     ///
     /// - Parameters: As ``StateStore/scratch(_:in:sparing:schema:)`` has them.
     /// - Throws: ``DrillFailure``; what a restore throws.
@@ -29,7 +29,11 @@ extension Backup {
         guard try store.rowsHash(of: saved.tables.map(\.name)) == file.finalize() else {
             throw DrillFailure(description: "what was restored of '\(path)' differs from what is in it; keep the file, and save a new one")
         }
-        let result = try store.openEverything()
+        let secrets: TableCheck?
+        do { secrets = try store.checkRows()["secrets"] } catch let damage as StateDamage {
+            throw DrillFailure(description: "'\(path)' holds a damaged state: \(damage.cause); run 'conclave cluster verify', and save a new one")
+        }
+        let result = secrets.map { DrillResult(secrets: $0.rowCount, values: $0.valueCount, lostValues: $0.lostValueCount) } ?? DrillResult()
         let counts = ["secrets", "values"].map { name in saved.tables.first { $0.name == name }.map { Int($0.rowCount) } ?? 0 }
         guard counts == [result.secrets, result.values + result.lostValues] else {
             throw DrillFailure(
@@ -51,17 +55,6 @@ extension StateStore {
             }
         }
         return hasher.finalize()
-    }
-
-    /// Verifies each table as its description says.
-    fileprivate func openEverything() throws -> DrillResult {
-        var result = DrillResult()
-        // From the last table to the first, so that a key which is missing is named before the values that it would have opened.
-        for table in schema.tables.reversed() {
-            guard let check = try table.verify?(self), table.name == "secrets" else { continue }
-            result = DrillResult(secrets: check.rowCount, values: check.valueCount, lostValues: check.lostValueCount)
-        }
-        return result
     }
 }
 

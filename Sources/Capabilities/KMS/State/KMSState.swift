@@ -5,7 +5,7 @@ package import State
 
 /// What KMS adds to the replicated state.
 package enum KMSState {
-    package static let description = StateDescription(commands: [ChangeKeys.self], tables: [.keys, .keyMaterial])
+    package static let description = StateDescription(commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() })
 }
 
 extension StateTables {

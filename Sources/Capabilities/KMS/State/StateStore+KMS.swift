@@ -186,6 +186,14 @@ extension StateStore {
         try keyRows(KeyRow.grant.of(key), in: txn) { reader throws(DecodingFailure) in try reader.keyGrant() }
     }
 
+    /// The key that an alias or a grant is for; nil for the row of a key.
+    func key(namedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
+        guard row.first != KeyRow.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
+        return try decode(keyRow: opened) { reader throws(DecodingFailure) in
+            row.first == KeyRow.alias.rawValue ? try reader.keyAlias().key : try reader.keyGrant().key
+        }
+    }
+
     private func keyRows<Row>(
         _ prefix: [UInt8], after last: String = "", limit: Int = .max, in txn: borrowing some Transaction & ~Copyable,
         _ read: (inout ByteReader) throws(DecodingFailure) -> Row?

@@ -36,6 +36,8 @@ extension ParameterRecord {
 /// The row of an older version: `format | id | version`. The id is there because the value is bound to the parameter's ARN.
 struct OlderVersion: Equatable {
     private static let format: UInt8 = 1
+    /// Stands for a version that a salvage could not read, since version numbers have no gaps. From ``FeatureLevel/v0_10`` on.
+    static let lostRow: [UInt8] = [0]
 
     let id: ParameterID
     var version: ParameterVersion

@@ -4,7 +4,8 @@ package import State
 package enum ParameterState {
     package static let description = StateDescription(
         commands: [ParameterCommand.self], answers: [ParameterAnswer.self], refusals: [ParameterFailure.self],
-        tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals])
+        tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals],
+        salvage: { try $0.salvageParameters() })
 }
 
 extension StateTables {
@@ -18,7 +19,7 @@ extension TableDescription {
     /// Account and name -> sealed ``ParameterRecord``.
     static let parameters = TableDescription("parameters", place: 28, sweep: .parameters, verify: { try $0.openAllParameters() })
     /// Parameter number, version -> sealed ``OlderVersion``. Verified with its parameter.
-    static let parameterVersions = TableDescription("parameterVersions", place: 29, sweep: .parameterVersions, verify: nil)
+    static let parameterVersions = TableDescription("parameterVersions", place: 29, sweep: .parameterVersions, verify: nil, isMirrored: false)
     /// Account -> ``ParameterCounts``.
     static let parameterCounts = TableDescription("parameterCounts", place: 30, sweep: nil, verify: nil)
     /// Account and name -> 1, of the parameters that have policies. The times are in the sealed records. See ``PolicyGroup``.

@@ -22,7 +22,7 @@ extension StateStore {
         return try decode(table) { try ParameterRecord(decoding: row.span.bytes) }
     }
 
-    /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/versions``.
+    /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/versions``, and for a lost version.
     func version(_ number: Int64, of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterVersion? {
         guard number != record.current.number else { return record.current }
         guard record.versions.contains(number) else { return nil }
@@ -30,6 +30,7 @@ extension StateStore {
         guard let row = try open(table, key: OlderVersion.key(of: record.number, number).span.bytes, in: txn) else {
             throw StoreError.corrupted(table: table.name)
         }
+        guard row != OlderVersion.lostRow else { return nil }
         return try decode(table) { try OlderVersion(decoding: row.span.bytes).version }
     }
 

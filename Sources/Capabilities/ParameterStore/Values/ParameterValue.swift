@@ -80,6 +80,7 @@ extension SweepRule {
     }
 
     static let parameterVersions = renewing(.parameterVersions) { row, step, bytes in
+        guard row != OlderVersion.lostRow else { return bytes += row }
         var older = try OlderVersion(decoding: row.span.bytes)
         try older.version.renewDataKey(of: older.id, in: step)
         older.encode(to: &bytes)
@@ -97,7 +98,20 @@ extension SweepRule {
 }
 
 extension StateStore {
-    /// Decrypts every version of every parameter, for the drill of a backup.
+    /// Decrypts one value, to prove that it can be.
+    ///
+    /// - Returns: False for a value under a KMS key that does not exist.
+    func checkValue(of version: ParameterVersion, in record: ParameterRecord, _ txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        var material: KeyMaterial?
+        if let generation = version.value.generation {
+            material = try self.material(generation, in: txn)
+            guard material != nil else { return false }
+        }
+        _ = try version.plaintext(of: record.id.arn(in: scope), under: material, keyring)
+        return true
+    }
+
+    /// Decrypts every version of every parameter.
     func openAllParameters() throws -> TableCheck {
         var check = TableCheck(rowCount: 0, valueCount: 0, lostValueCount: 0)
         try environment.read { txn in
@@ -106,16 +120,7 @@ extension StateStore {
                 check.rowCount += 1
                 for number in record.versions {
                     guard let version = try version(number, of: record, in: txn) else { continue }
-                    var material: KeyMaterial?
-                    if let generation = version.value.generation {
-                        material = try self.material(generation, in: txn)
-                        guard material != nil else {
-                            check.lostValueCount += 1
-                            continue
-                        }
-                    }
-                    _ = try version.plaintext(of: record.id.arn(in: scope), under: material, keyring)
-                    check.valueCount += 1
+                    if try checkValue(of: version, in: record, txn) { check.valueCount += 1 } else { check.lostValueCount += 1 }
                 }
                 return .continue
             }

@@ -8,7 +8,7 @@ package import State
 package enum ReplicasState {
     package static let description = StateDescription(
         commands: [RegionCommand.self, AccountReplicaCommand.self], answers: [RegionAnswer.self], refusals: [RegionFailure.self],
-        tables: [.regions, .replication, .deliveries], observers: [PairedRegions()])
+        tables: [.regions, .replication, .deliveries], observers: [PairedRegions()], salvage: { try $0.salvageReplicas() })
 }
 
 extension StateTables {

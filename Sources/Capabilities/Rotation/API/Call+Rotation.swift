@@ -69,7 +69,9 @@ extension Call {
             do {
                 return try store.valueCipher.copy(of: stored, as: .random(), at: now, under: try store.material(of: stored.value), by: principal.arn)
             } catch {
-                throw (error as? KeyFailure).map { undecryptable(APIError(key: $0)) } ?? APIError.cannotDecrypt
+                if let failure = error as? KeyFailure { throw undecryptable(APIError(key: failure)) }
+                store.suspectDamage()
+                throw APIError.stateDamaged
             }
         }
     }

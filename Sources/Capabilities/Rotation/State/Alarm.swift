@@ -42,6 +42,12 @@ struct Alarm {
     /// Finds the alarm of a rotation, without knowing its secret.
     fileprivate static func rotation(number: UInt64) -> Alarm { Alarm(kind: .rotation, number: number) }
 
+    /// Writes the row outside the log, for a salvage.
+    func store(at time: Timestamp, in tables: StateTables, _ txn: inout WriteTransaction) throws {
+        let subject = subject
+        try tables.alarms.raw.put(key(at: time).span.bytes, subject.span.bytes, in: &txn)
+    }
+
     func key(at time: Timestamp) -> ShortBytes {
         ShortBytes {
             $0.write(time)

@@ -6,7 +6,7 @@ package import State
 package enum RotationState {
     package static let description = StateDescription(
         commands: [SecretRotationCommand.self, FunctionCommand.self], refusals: [RotationFailure.self],
-        tables: [.rotations, .functions, .code, .invocations, .alarms], observers: [RotationObserver()])
+        tables: [.rotations, .functions, .code, .invocations, .alarms], observers: [RotationObserver()], salvage: { try $0.salvageRotations() })
 }
 
 extension StateTables {

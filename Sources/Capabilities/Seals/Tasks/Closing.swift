@@ -1,11 +1,7 @@
-internal import CLinux
-internal import CommandLine
-internal import FoundationEssentials
-internal import Glibc
+package import CommandLine
 internal import Keyring
 internal import Node
 package import Operator
-internal import Processes
 internal import Synchronization
 internal import Telemetry
 
@@ -32,7 +28,7 @@ package struct Closing: Sendable {
         return (words[1] != "open", number)
     }
 
-    func close(_ number: UInt64) throws(CommandFailure) { try write("closed", number) }
+    package func close(_ number: UInt64) throws(CommandFailure) { try write("closed", number) }
 
     /// Also counts for an earlier closing that the node has not heard of yet.
     func open() throws(CommandFailure) { try write("open", Self.numberNow) }
@@ -47,20 +43,5 @@ package struct Closing: Sendable {
 
     private func write(_ word: String, _ number: UInt64) throws(CommandFailure) {
         try Self.lock.withLock { _ throws(CommandFailure) in try TextFile.write("\(Self.magic) \(word) \(max(number, state.number))\n", to: path) }
-    }
-
-    /// Runs this program anew in this process. No key and no secret stays in its memory, and whoever watches the process sees it go on.
-    package static func startAnew() throws -> Never {
-        for name in try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd") {
-            if let descriptor = CInt(name), descriptor > STDERR_FILENO { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
-        }
-        // The threads of tasks block signals, and the new program would inherit that.
-        var none = sigset_t()
-        sigemptyset(&none)
-        pthread_sigmask(SIG_SETMASK, &none, nil)
-        let words = Swift.CommandLine.arguments.map { strdup($0) } + [nil]
-        // By its path the process keeps its name. The link serves when an upgrade has replaced the file.
-        for program in [try ChildProcess.ownProgram(), "/proc/self/exe"] { execv(program, words) }
-        throw CommandFailure(description: "the node is closed, and cannot wait to be opened (\(String(cString: strerror(errno)))); start it again")
     }
 }

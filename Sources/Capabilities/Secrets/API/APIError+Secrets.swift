@@ -79,8 +79,4 @@ extension APIError {
 
     /// 3.16: a refusal of PutResourcePolicy, a finding of ValidateResourcePolicy.
     package static let publicPolicyMessage = "You can not attach a resource policy that grants Public access to your secret."
-
-    /// A stored value that does not decrypt: damage, or a key that is gone. The reference has only the text for disabled keys (5).
-    package static let cannotDecrypt = APIError(
-        .decryptionFailure, "Secrets Manager can't decrypt the protected secret text using the provided KMS key.")
 }

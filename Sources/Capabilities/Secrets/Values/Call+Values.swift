@@ -73,7 +73,8 @@ extension Call {
 
     private func cannotDecrypt(_ error: any Error) -> APIError {
         services.state.logger.error("a stored value does not decrypt", metadata: ["error": "\(error)"])
-        return .cannotDecrypt
+        store.suspectDamage()
+        return .stateDamaged
     }
 }
 

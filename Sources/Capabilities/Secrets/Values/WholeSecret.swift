@@ -50,15 +50,32 @@ extension StateStore {
         var (secrets, values, lostValues) = (0, 0, 0)
         try environment.read { txn in
             try tables.secrets.raw.forEach(in: txn) { key, _ in
-                guard let record = try record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn) else { return .continue }
+                guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: tables.secrets.name) }
                 secrets += 1
-                let secret = try whole(record, in: txn)
-                try secret.open(with: keyring) { _, _ in values += 1 }
-                lostValues += secret.lostCount
+                do {
+                    let secret = try whole(record, in: txn)
+                    try secret.open(with: keyring) { _, _ in values += 1 }
+                    lostValues += secret.lostCount
+                } catch  where StateDamage(error) != nil {
+                    throw StateDamage(cause: "a version of \(arn(of: record)) is missing or does not decrypt")
+                }
                 return .continue
             }
         }
         return TableCheck(rowCount: secrets, valueCount: values, lostValueCount: lostValues)
+    }
+
+    /// Decrypts one value, to prove that it can be.
+    ///
+    /// - Returns: False for a value under a KMS key that does not exist.
+    func checkValue(of version: SecretVersion, in record: SecretRecord, _ txn: borrowing WriteTransaction) throws -> Bool {
+        guard let value = try encryptedValue(of: version, in: txn) else { throw StoreError.corrupted(table: tables.values.name) }
+        let generation = KeyGeneration(reference: value.keyReference)
+        if let generation, try key(generation.key, in: txn) == nil { return false }
+        _ = try valueCipher.plaintext(
+            of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn(of: record),
+            under: try generation.flatMap { try material($0, in: txn) })
+        return true
     }
 
     func whole(_ found: SecretRecord, in txn: borrowing ReadTransaction) throws -> WholeSecret {

@@ -28,7 +28,8 @@ package struct RecoveredLog: Hashable, Sendable {
         applied.index <= lastIndex && (!isDamaged || term(at: applied.index) == applied.term)
     }
 
-    private func term(at index: LogIndex) -> Term? {
+    /// - Parameter index: From `compactedThrough` to `lastIndex`.
+    package func term(at index: LogIndex) -> Term? {
         index == compactedThrough.index ? compactedThrough.term : termRuns.last { $0.first <= index }?.term
     }
 }

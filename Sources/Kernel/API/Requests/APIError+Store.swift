@@ -27,7 +27,7 @@ extension APIError {
             case .refused(let failure): APIError(failure)
             case .log(let failure): APIError(failure)
             case .storageFull: .storageFull
-            case .unreadable: .internalFailure
+            case .unreadable: .stateDamaged
             }
     }
 
@@ -51,6 +51,7 @@ extension APIError {
             case .needsUpgrade: APIError(.invalidRequest, "This needs a newer release on every node, and an upgrade that is not held.")
             case .unavailable: APIError(.serviceUnavailable, "The cluster has no leader at the moment. Try again.")
             case .clocksDiffer: APIError(.serviceUnavailable, "The server's clock differs from the cluster's. Try again.")
+            case .stateUntrusted: .stateDamaged
             // 500: SDKs try again with the same ClientRequestToken, which finds out.
             case .outcomeUnknown: .internalFailure
             }

@@ -32,6 +32,9 @@ extension APIError {
         APIError(.identity(.invalidInput), "The identities of this account are read-only here. Call must be made in its home region, \(home).")
     }
 
+    /// A damaged state. Clients retry, and reach another node or this one after its repair.
+    package static let stateDamaged = APIError(.serviceUnavailable, "The server cannot read its data at the moment. Try again.")
+
     /// Whatever is this server's own fault. Says nothing about the reason.
     package static let internalFailure = APIError(.internalServiceError, "An error occurred on the server side.")
 }

@@ -21,6 +21,7 @@ internal import Telemetry
 package final class APIResponder: Responder {
     private let router: Router
     private let services: Services
+    private let store: StateStore
     private let counters: RequestCounters
     private let mismatches: SignatureMismatches
     private let droppedUploads = DroppedUploads()
@@ -39,6 +40,7 @@ package final class APIResponder: Responder {
         let counters = counters ?? RequestCounters(services: services.offered)
         router = Router(services, counters: counters, verifier: verifier)
         self.services = services
+        store = services.state.store
         self.counters = counters
         mismatches = SignatureMismatches(knownHosts: knownHosts, logger: logger)
         self.logger = logger
@@ -170,6 +172,7 @@ package final class APIResponder: Responder {
 
     /// The only way out of a request: here everything about it is known. Its record is on disk before its answer leaves.
     private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop) -> Answer {
+        let result = store.isTrusted ? result : withheld(result)
         if case .success(let body) = result, exchange.endpoint?.operation.isEmptyPoll(body) == true {
             // A poll may have changed the state all the same, by ending work that cannot be run.
             exchange.isEmptyPoll = exchange.audit?.isOwed != true
@@ -190,6 +193,12 @@ package final class APIResponder: Responder {
             if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
             return response(.failure(APIError.unrecorded), exchange)
         }
+    }
+
+    /// Replaces every answer with a 503 while the state is not trusted, since a step may have ignored a failed read.
+    private func withheld(_ result: Result<ByteBuffer, any Error>) -> Result<ByteBuffer, any Error> {
+        if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
+        return .failure(APIError.stateDamaged)
     }
 
     private func response(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange) -> HTTPResponse {

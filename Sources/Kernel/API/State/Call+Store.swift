@@ -12,7 +12,8 @@ extension StateStore {
     /// A query by somebody who has waited for the state already.
     package func ask<Value>(_ query: (StateStore) throws -> Value) throws(APIError) -> Value {
         do { return try query(self) } catch {
-            var failure = APIError.internalFailure
+            suspectDamage()
+            var failure = APIError.stateDamaged
             failure.hiddenCause = "the state could not be read: \(error)"
             throw failure
         }

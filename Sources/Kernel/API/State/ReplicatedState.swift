@@ -75,6 +75,7 @@ package final class ReplicatedState: Sendable {
             return try body(store)
         } catch {
             logger.error("the state could not be read", metadata: ["error": "\(error)"])
+            store.suspectDamage()
             throw .unreadable
         }
     }

@@ -28,6 +28,11 @@ package final class ClusterMember: Sendable {
         package var upgradeHoldFile: String
         /// Where a ``LogConflict`` is kept for the next start.
         package var logConflictFile: String?
+        /// Exists while ``NodeStatus/Integrity/isOutvoted``.
+        package var outvotedFile: String?
+        package var verificationInterval = Duration.seconds(86_400)
+        /// The state must be replaced, and answers no client any more. The node is that whose state the operator has chosen. It may block.
+        package var onDamage: @Sendable (StateDamage, _ source: NodeID?) -> Void = { _, _ in }
         /// Where peers may be that do not answer at their known addresses.
         package var joinAddresses: [NodeAddress] = []
         package var listenHost: String
@@ -71,16 +76,18 @@ package final class ClusterMember: Sendable {
     package let address: SocketAddress
     /// What the tokens of joining pods are checked with, unless the operator has given the keys.
     package let fetchedKeys: FetchedKeys
-    private let desk: NIOLoopBound<PeerDesk>
-    private let transport: PeerTransport
+    let desk: NIOLoopBound<PeerDesk>
+    let transport: PeerTransport
+    let verifier: StateVerifier
     let store: StateStore
     private let latest: LatestView
     private let endDiskWatch: @Sendable () -> Void
 
     private init(
         node: Node, address: SocketAddress, desk: NIOLoopBound<PeerDesk>, transport: PeerTransport, latest: LatestView, store: StateStore,
-        fetchedKeys: FetchedKeys, logger: Logger
+        verifier: StateVerifier, fetchedKeys: FetchedKeys, logger: Logger
     ) {
+        self.verifier = verifier
         self.fetchedKeys = fetchedKeys
         self.latest = latest
         self.node = node
@@ -104,7 +111,10 @@ package final class ClusterMember: Sendable {
     ) async throws -> ClusterMember {
         let hashes = StateHashes()
         let box = NIOLoopBoundBox.makeEmptyBox(valueType: PeerDesk.self, eventLoop: eventLoop)
-        let listener = Node.Listener { reason in
+        let verifier = StateVerifier(store: store, interval: configuration.verificationInterval, logger: logger) { configuration.onDamage($0, nil) }
+        var isStarted = false
+        defer { if !isStarted { verifier.close() } }
+        var listener = Node.Listener { reason in
             switch reason {
             case .retired(let generation):
                 ended("this node was removed from the cluster (membership generation \(generation)); its data may be deleted")
@@ -114,10 +124,12 @@ package final class ClusterMember: Sendable {
             case .violation(let violation): fatal("the node found that its data contradicts the cluster's (\(violation)); replace this node")
             }
         }
+        listener.handleApplyFailure = { verifier.handle(applyFailure: $0) }
         let node = try await Node.start(
             configuration.node, store: store, eventLoop: eventLoop, logger: logger, listener: listener, hashes: hashes, fatal: fatal
         ) { node in
-            let desk = try PeerDesk(configuration, node: node, store: store, hashes: hashes, logger: logger, fatal: fatal, ended: ended)
+            let desk = try PeerDesk(
+                configuration, node: node, store: store, hashes: hashes, verifier: verifier, logger: logger, fatal: fatal, ended: ended)
             box.value = desk
             return desk
         }
@@ -127,9 +139,10 @@ package final class ClusterMember: Sendable {
         }.get()
         let address = try await transport.start()
         try await eventLoop.submit { desk.value.begin(listeningAt: address) }.get()
+        isStarted = true
         return ClusterMember(
-            node: node, address: address, desk: desk, transport: transport, latest: latest, store: store, fetchedKeys: configuration.fetchedKeys,
-            logger: logger)
+            node: node, address: address, desk: desk, transport: transport, latest: latest, store: store, verifier: verifier,
+            fetchedKeys: configuration.fetchedKeys, logger: logger)
     }
 
     /// For work in the cluster's own name, by the wall clock.
@@ -256,6 +269,7 @@ package final class ClusterMember: Sendable {
 
     package func close() async {
         endDiskWatch()
+        verifier.close()
         try? await node.eventLoop.submit { [desk] in desk.value.end() }.get()
         await transport.shutdown()
         await node.close()

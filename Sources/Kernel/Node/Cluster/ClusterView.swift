@@ -51,11 +51,7 @@ package struct ClusterView: Sendable {
 
     private func isInConsensus(_ node: NodeID) -> Bool { status(of: node)?.isInConsensus == true }
 
-    /// Whether the node can acknowledge a write now.
-    private func isWorking(_ node: NodeID) -> Bool {
-        guard let status = status(of: node) else { return false }
-        return status.isInConsensus && status.isDiskHanging != true && status.role != "\(Role.recovering)"
-    }
+    private func isWorking(_ node: NodeID) -> Bool { status(of: node)?.isWorking == true }
 
     /// Whether a node has fallen silent for a majority of the voters, and for everybody else who answers. One that does not tell whom it hears may
     /// hear that node.

@@ -10,6 +10,28 @@ package struct NodeStatus: Codable, Sendable {
         package var hash: String
     }
 
+    /// What a node knows of the soundness of its state.
+    package struct Integrity: Codable, Sendable {
+        /// When a verification last passed, in milliseconds since 1970.
+        package var verifiedAt: Int64?
+        /// Why the last verification did not end.
+        package var failure: String?
+        /// See ``StateHashes``.
+        var checksums: [StateHash] = []
+        /// The peers whose rows were equal at the last comparison, and the lowest log index among those comparisons.
+        package var equalTo: [UInt64] = []
+        package var equalIndex: UInt64?
+        package var differsFrom: [UInt64] = []
+        /// A majority agrees on another state, so this node answers no client.
+        package var isOutvoted = false
+        /// Why the state is to be replaced.
+        package var damage: String?
+        /// Why that does not happen.
+        package var blockedReason: String?
+        /// What is damaged in the snapshot that the leader has sent.
+        package var rejectedSnapshot: String?
+    }
+
     package var id: UInt64
     package var role: String
     package var term: UInt64
@@ -44,9 +66,16 @@ package struct NodeStatus: Codable, Sendable {
     package var isDiskHanging: Bool?
     /// See ``LogConflict``. Nil if there is none.
     package var conflictIndex: UInt64?
+    /// Releases before 0.10.0 send neither this nor ``visible``.
+    package var integrity: Integrity?
+    /// Queries see the entries up to here.
+    package var visible: UInt64?
 
     /// False for a node that answers questions, but neither votes nor stores entries.
-    var isInConsensus: Bool { conflictIndex == nil }
+    var isInConsensus: Bool { conflictIndex == nil && integrity?.damage == nil }
+
+    /// Whether the node can acknowledge a write now.
+    var isWorking: Bool { isInConsensus && isDiskHanging != true && role != "\(Role.recovering)" }
 
     func encode() -> [UInt8] {
         // Numbers, texts and arrays of them always encode.

@@ -1,15 +1,19 @@
 internal import NIOCore
 internal import PeerLinks
 internal import Raft
+internal import State
 internal import Synchronization
 
-/// Moves the leadership: on an operator's request, and away from a node whose clock is wrong or whose disk hangs.
+/// Moves the leadership: on an operator's request, and away from a node whose clock is wrong, whose disk hangs or whose state is not trusted.
 extension PeerDesk {
     /// The nodes that should not lead, each with the reason for an operator.
     private var unfitNodes: [NodeID: String] {
         var reasons: [NodeID: String] = [:]
         for status in freshStatuses() where status.isDiskHanging == true {
             reasons[NodeID(status.id)] = "the disk of node \(status.id) hangs; repair it first"
+        }
+        for status in freshStatuses() where status.integrity?.isOutvoted == true {
+            reasons[NodeID(status.id)] = "the state of node \(status.id) differs from the majority's; see 'conclave status'"
         }
         for (id, report) in node.clock.reports where report.verdict == .wrong {
             reasons[id] = "the clock of node \(id) is wrong; set it first"
@@ -23,7 +27,7 @@ extension PeerDesk {
         let voters = node.board.facts.membership.membership.voters
         let candidates = freshStatuses().filter { status in
             let id = NodeID(status.id)
-            return voters.contains(id) && clocks[id]?.verdict == .confirmed && status.isDiskHanging != true && status.isInConsensus
+            return voters.contains(id) && clocks[id]?.verdict == .confirmed && status.isWorking && status.integrity?.isOutvoted != true
         }
         return candidates.max { $0.applied < $1.applied }.map { NodeID($0.id) }
     }
@@ -31,7 +35,8 @@ extension PeerDesk {
     /// Called at each beat. A node whose state hangs may still campaign and then hands over: its log may be the only one that can win.
     func handOverIfUnfit() {
         guard node.board.facts.role == .leader, !isHandingOver else { return }
-        guard node.clock.verdict == .wrong || latest.isDiskHanging.load(ordering: .relaxed), let successor = fitSuccessor else { return }
+        let isUnfit = node.clock.verdict == .wrong || latest.isDiskHanging.load(ordering: .relaxed) || !store.isTrusted
+        guard isUnfit, let successor = fitSuccessor else { return }
         isHandingOver = true
         node.transferLeadership(to: successor).assumeIsolated().whenComplete { [self] _ in isHandingOver = false }
     }

@@ -40,7 +40,14 @@ extension PeerDesk {
             return node.eventLoop.makeFutureWithTask { [answerCopyQuestion] in PeerReply(status: 0, body: await answerCopyQuestion(body)) }
         case .workers:
             return node.eventLoop.makeFutureWithTask { [answerWorkerQuestion] in PeerReply(status: 0, body: answerWorkerQuestion(body)) }
-        case nil: return node.eventLoop.makeSucceededFuture(PeerReply(status: PeerReply.noAnswer, body: ByteBuffer()))
+        case .verify: return node.eventLoop.makeFutureWithTask { [verifier] in PeerReply(json: await verifier.verify()) }
+        case .repairImage: return answerRepairImage(body, from: peer)
+        case .repairChunk: return answerRepairChunk(body, from: peer)
+        case .replaceState:
+            guard let source = body.getInteger(at: body.readerIndex, as: UInt64.self), isActive(peer) else { fallthrough }
+            replaceState(from: NodeID(source))
+            return node.eventLoop.makeSucceededFuture(PeerReply(status: 0, body: ByteBuffer()))
+        case nil: return node.eventLoop.makeSucceededFuture(.none)
         }
     }
 }

@@ -23,6 +23,8 @@ extension PeerDesk {
         status.commit = node.commitIndex
         status.isDiskHanging = latest.isDiskHanging.load(ordering: .relaxed) ? true : nil
         status.conflictIndex = conflict?.index
+        status.integrity = integrity
+        status.visible = node.applier.visibleIndex
         status.levelMax = configuration.node.raft.featureLevelMax
         status.upgradeHold = hold.latest
         status.rekeyedThrough = rekeyedThrough
@@ -55,6 +57,7 @@ extension PeerDesk {
 
     func exchangeStatuses() {
         askStatuses()
+        updateOutvoted()
         let view = view()
         node.setClusterDiskLow(view.others.contains { $0.isDiskLow })
         latest.withLock { $0 = view }
@@ -81,7 +84,7 @@ extension PeerDesk {
         statuses[peer] = (status, NIODeadline.now())
         heardHold(status.upgradeHold)
         heardClock(status.clock, of: peer, askedAt: askedAt)
-        compareStates()
+        compareState(with: status)
     }
 
     /// A peer may not have noticed yet that an earlier process of this node is gone: until it has, this one stays aside.
@@ -100,6 +103,7 @@ extension PeerDesk {
             statuses[peer] = nil
             node.clock.note(nil, of: peer)
             claims.release(peer)
+            discardRepairImage(for: peer)
         }
         node.connectionChanged(to: peer, isUp: isUp)
     }
@@ -116,19 +120,6 @@ extension PeerDesk {
         }
         if let address = question.address { moves.note(address, of: peer, nodes.first { $0.id == peer }) }
         return PeerReply(status: 0, body: ByteBuffer(bytes: status().encode()))
-    }
-
-    // MARK: What wants attention
-
-    private func compareStates() {
-        // After a conflict the states differ, and this node's must be kept.
-        guard conflict == nil else { return }
-        let voters = node.board.facts.membership.membership.allVoters
-        let others = freshStatuses().filter { status in voters.contains { $0.raw == status.id } }.map(\.stateHashes)
-        guard let index = hashes.divergence(from: others, voterCount: voters.count) else { return }
-        fatal(
-            "the state of this node differs from that of the majority at log index \(index); keep a copy of its data directory, which may have "
-                + "writes that the others lack, then remove this node and join again with an empty one")
     }
 }
 

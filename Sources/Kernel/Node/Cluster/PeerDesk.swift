@@ -19,6 +19,7 @@ final class PeerDesk: PeerSender {
     let store: StateStore
     let logger: Logger
     let hashes: StateHashes
+    let verifier: StateVerifier
     let admission: PeerAdmission
     let configuration: ClusterMember.Configuration
     let fatal: @Sendable (String) -> Void
@@ -53,6 +54,14 @@ final class PeerDesk: PeerSender {
     var isHandingOver = false
     var isSearching = false
     var conflict: LogConflict?
+    /// The last comparison of this node's state with each peer's.
+    var comparisons: [NodeID: StateHashes.Comparison] = [:]
+    /// See ``NodeStatus/Integrity/isOutvoted``.
+    var isOutvoted = false
+    /// The operator has chosen another node's state, and this process is about to restart.
+    var isBeingReplaced = false
+    /// The peers for whose repair an image is being made.
+    var pendingImagePeers: Set<NodeID> = []
     /// Changed by ``setHold(_:)`` and ``heardHold(_:)`` only.
     var hold: KeptHold
     var isRenewing = false
@@ -71,13 +80,14 @@ final class PeerDesk: PeerSender {
     static let requestTimeout = TimeAmount.seconds(3)
 
     init(
-        _ configuration: ClusterMember.Configuration, node: Node, store: StateStore, hashes: StateHashes, logger: Logger,
-        fatal: @escaping @Sendable (String) -> Void, ended: @escaping @Sendable (String) -> Void
+        _ configuration: ClusterMember.Configuration, node: Node, store: StateStore, hashes: StateHashes, verifier: StateVerifier,
+        logger: Logger, fatal: @escaping @Sendable (String) -> Void, ended: @escaping @Sendable (String) -> Void
     ) throws {
         self.configuration = configuration
         self.node = node
         self.store = store
         self.hashes = hashes
+        self.verifier = verifier
         latest = LatestView()
         self.logger = logger
         self.fatal = fatal
@@ -142,6 +152,7 @@ final class PeerDesk: PeerSender {
             NodeAddress(host: configuration.listenHost, port: UInt16(port))
         }
         restoreConflict()
+        restoreOutvoted()
         extendCertificateIfDue()
         linkPeers()
         watchClock()
@@ -259,7 +270,7 @@ final class PeerDesk: PeerSender {
     private func reconcileMembership() {
         let record = node.board.facts.membership
         let insists = replacementsRefused < Self.replacementsMax
-        let answering = freshStatuses().filter(\.isInConsensus).map { NodeID($0.id) }
+        let answering = freshStatuses().filter(\.isWorking).map { NodeID($0.id) }
         let silent = Set(linked.keys).subtracting(answering)
         guard !isChangingMembership,
             let change = MembershipPlan.next(record.membership, nodes, silent: silent, insistsOnReplacement: insists, level: wantedLevel)

@@ -16,4 +16,12 @@ enum PeerQuestion: UInt16 {
     case auditCopies = 9
     /// About the clients that ask the node for work; see ``ClusterMember/answerWorkerQuestions(with:)``. From level `v0_9` on.
     case workers = 10
+    /// Verify the state now. The body is empty; the answer is a ``VerificationResult``. This and the following ones from release 0.10.0 on.
+    case verify = 11
+    /// Make an image for my repair: a ``RepairImageRequest``, answered by a ``RepairImageOffer``.
+    case repairImage = 12
+    /// The body is an offset in that image (8 bytes); the answer has the bytes from there on.
+    case repairChunk = 13
+    /// Replace your state with that of another node. The body is its id (8 bytes).
+    case replaceState = 14
 }

@@ -1,3 +1,5 @@
+internal import Glibc
+internal import Keyring
 internal import LMDB
 internal import Logging
 internal import Raft
@@ -36,19 +38,24 @@ final class OpenedLog: @unchecked Sendable {
     let state: RecoveredState
     private var log: WriteAheadLog<PosixLogDirectory>?
 
-    /// - Throws: ``NodeProblem``, `LogProblem`, `FileFault`, ``StoreError``, `LMDBError`.
+    /// - Throws: ``NodeProblem``, `LogProblem`, `FileFault`, ``StateDamage``, ``StoreError``, `LMDBError`.
     init(_ settings: NodeSettings, store: StateStore, logger: Logger) throws {
         let (log, recovered) = try Self.open(settings)
         // What this process reads now must survive the machine before the log below it may go.
         try store.environment.synchronize()
         let position = try store.committedPosition()
         var applied = EntryID(term: Term(position.term), index: LogIndex(position.index))
-        if let boundary = recovered.boundary, applied.index < boundary.last.index {
+        if let boundary = recovered.boundary, applied.index < boundary.last.index,
+            case let path = SnapshotDepot.stagedPath(of: boundary.image, in: settings.snapshotDirectory), access(path, F_OK) == 0
+        {
             // The log was already replaced by this image when the process ended.
             logger.notice("finishing the installation of a snapshot", metadata: ["last": "\(boundary.last)"])
-            let path = SnapshotDepot.stagedPath(of: boundary.image, in: settings.snapshotDirectory)
-            _ = try store.install(snapshot: path)
+            try store.installFromPeer(snapshot: path)
             applied = boundary.last
+        }
+        guard recovered.reaches(stateAt: applied.index, keyring: store.keyring) else {
+            let what = applied.index == .zero ? "it is missing or empty" : "it ends at entry \(applied.index)"
+            throw StateDamage(cause: "\(what), and the log no longer has the entries that follow")
         }
         guard recovered.fits(stateAt: applied) else {
             throw NodeProblem(
@@ -90,5 +97,12 @@ final class OpenedLog: @unchecked Sendable {
         guard let log else { preconditionFailure("the log is handed over once") }
         self.log = nil
         return log
+    }
+}
+
+extension RecoveredLog {
+    /// Whether the entries behind a state's last one can be applied. After a key rotation the first entries may still be there, but not their keys.
+    func reaches(stateAt applied: LogIndex, keyring: Keyring) -> Bool {
+        applied >= compactedThrough.index && (applied > .zero || lastIndex == .zero || keyring.terms.lowerBound == 1)
     }
 }

@@ -43,7 +43,10 @@ package struct Refounding: Sendable {
         guard recovered.lastIndex == .zero else { throw NodeProblem(description: "'\(settings.logDirectory)' holds a log already; give an empty directory") }
         let position = try store.committedPosition()
         let last = EntryID(term: Term(position.term), index: LogIndex(position.index))
-        let known = try store.committedMembership().flatMap { Membership(encoded: $0.encoded) } ?? .none
+        // A salvaged state has no membership.
+        let known =
+            try store.committedMembership().flatMap { Membership(encoded: $0.encoded) }
+            ?? Membership(voters: [settings.id], generation: 0, featureLevel: try store.level().rawValue)
         let alone = alone(after: known)
         let image = SnapshotMeta(image: SnapshotImage(last: last, fingerprint: 0), membership: alone, membershipIndex: last.index, byteCount: 0)
         try write(to: log, behind: last, term: last.term.next, alone, founder: .newcomer(node), at: time, reset: image)

@@ -56,7 +56,7 @@ extension PeerDesk {
         return PeerReply(status: 0, body: ByteBuffer(bytes: keyring.exportForMember()))
     }
 
-    private func isActive(_ peer: NodeID) -> Bool { (try? store.node(peer))?.state == .active }
+    func isActive(_ peer: NodeID) -> Bool { (try? store.node(peer))?.state == .active }
 
     /// Away from the event loop, and never beside a renewal of the certificate, which writes the identity too.
     private func changeKeys(_ done: Logger.Message, _ work: @escaping @Sendable () async throws -> Void) {

@@ -1,3 +1,4 @@
+internal import Glibc
 internal import Logging
 internal import Raft
 internal import State
@@ -23,13 +24,14 @@ final class SnapshotDepot: Sendable {
     ///   - membership: In force before the first entry that changes it.
     ///   - report: Called on the thread; must not block.
     init(
-        directory: String, store: StateStore, id: NodeID, founding: Membership, logger: Logger, report: @escaping @Sendable (News) -> Void
+        directory: String, store: StateStore, id: NodeID, founding: Membership, hashes: StateHashes, logger: Logger,
+        report: @escaping @Sendable (News) -> Void
     ) {
         self.directory = directory
         let queue = WorkQueue<SnapshotAction>(countMax: .max, byteCountMax: .max)
         self.queue = queue
         thread = WorkerThread("snapshots") {
-            var desk = SnapshotDesk(directory: directory, store: store, id: id, founding: founding, logger: logger, report: report)
+            var desk = SnapshotDesk(directory: directory, store: store, id: id, founding: founding, hashes: hashes, logger: logger, report: report)
             desk.clean()
             while true {
                 let (actions, isClosed) = queue.takeAll()
@@ -49,6 +51,19 @@ final class SnapshotDepot: Sendable {
     static func madePath(of image: SnapshotImage, in directory: String) -> String { "\(directory)/\(name(of: image)).image" }
 
     private static func name(of image: SnapshotImage) -> String { "\(image.last.term)-\(image.last.index)-\(image.fingerprint)" }
+
+    /// Reads a part of an image. Nil if the file cannot be read there.
+    static func chunk(of path: String, from offset: Int64, byteCount: Int) -> (bytes: [UInt8], isLast: Bool)? {
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { Glibc.close(file) }
+        var status = stat()
+        guard fstat(file, &status) == 0 else { return nil }
+        let bytes = [UInt8](unsafeUninitializedCapacity: byteCount) { buffer, count in
+            count = max(pread(file, buffer.baseAddress, byteCount, off_t(offset)), 0)
+        }
+        return bytes.isEmpty ? nil : (bytes, Int(offset) + bytes.count == status.st_size)
+    }
 
     /// Ends the thread, and what it was asked before.
     func close() {

@@ -3,6 +3,7 @@ internal import Glibc
 internal import Logging
 internal import Raft
 internal import State
+internal import Synchronization
 
 /// The work of ``SnapshotDepot``'s thread.
 struct SnapshotDesk {
@@ -10,19 +11,21 @@ struct SnapshotDesk {
     private let store: StateStore
     private let id: NodeID
     private let founding: Membership
+    private let hashes: StateHashes
     private let logger: Logger
     private let report: (SnapshotDepot.News) -> Void
     private var fetching: SnapshotMeta?
     private var staging: StagedFile?
 
     init(
-        directory: String, store: StateStore, id: NodeID, founding: Membership, logger: Logger,
+        directory: String, store: StateStore, id: NodeID, founding: Membership, hashes: StateHashes, logger: Logger,
         report: @escaping @Sendable (SnapshotDepot.News) -> Void
     ) {
         self.directory = directory
         self.store = store
         self.id = id
         self.founding = founding
+        self.hashes = hashes
         self.logger = logger
         self.report = report
     }
@@ -48,6 +51,8 @@ struct SnapshotDesk {
     // MARK: Images for others
 
     private func make() {
+        // The finding `state-differs` tells the operator.
+        guard store.isTrusted, !hashes.isDisputed.load(ordering: .relaxed) else { return report(.input(.snapshotUnavailable)) }
         do {
             let (meta, path) = try image()
             guard rename(path, SnapshotDepot.madePath(of: meta.image, in: directory)) == 0 else {
@@ -83,18 +88,10 @@ struct SnapshotDesk {
 
     private func sendChunk(of image: SnapshotImage, from offset: UInt64, _ byteCount: Int, to node: NodeID, in term: Term) {
         let path = SnapshotDepot.madePath(of: image, in: directory)
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return }
-        defer { close(file) }
-        var status = stat()
-        guard fstat(file, &status) == 0 else { return }
-        var count = 0
-        let bytes = [UInt8](unsafeUninitializedCapacity: byteCount) { buffer, initialized in
-            count = pread(file, buffer.baseAddress, byteCount, off_t(offset))
-            initialized = max(count, 0)
+        guard let (bytes, isLast) = SnapshotDepot.chunk(of: path, from: Int64(clamping: offset), byteCount: byteCount) else {
+            return logger.warning("a snapshot cannot be read; the member asks again")
         }
-        guard count > 0 else { return logger.warning("a snapshot cannot be read; the member asks again") }
-        let chunk = SnapshotChunk(image: image, offset: offset, bytes: bytes, isLast: offset + UInt64(count) == UInt64(status.st_size))
+        let chunk = SnapshotChunk(image: image, offset: offset, bytes: bytes, isLast: isLast)
         report(.message(Message(from: id, to: node, term: term, payload: .snapshotChunk(chunk))))
     }
 
@@ -115,6 +112,8 @@ struct SnapshotDesk {
 
     private mutating func stage(_ chunk: SnapshotChunk) {
         guard let meta = fetching, meta.image == chunk.image else { return }
+        // An outvoted state may be the right one, and only the operator may have it overwritten. The leader tries again later.
+        guard !store.isQuarantined else { return report(.input(.snapshotFailed(chunk.image, .noSpace))) }
         do throws(StagingFailure) {
             if staging == nil { staging = try StagedFile(path: SnapshotDepot.stagedPath(of: chunk.image, in: directory)) }
             try staging?.write(chunk.bytes, at: chunk.offset)
@@ -140,9 +139,11 @@ struct SnapshotDesk {
             guard summary.contentHash.bytes == meta.contentHash, position.appliedIndex == meta.last.index.raw,
                 position.appliedTerm == meta.last.term.raw
             else { throw StagingFailure.damaged("it is another image than was offered") }
+            hashes.rejectedSnapshot.withLock { $0 = nil }
         } catch let failure as StagingFailure {
             throw failure
         } catch {
+            if case SnapshotError.damagedState(let cause) = error { hashes.rejectedSnapshot.withLock { $0 = cause } }
             throw .damaged("\(error)")
         }
     }

@@ -8,7 +8,7 @@ package enum ClusterCommands {
     package static func all<Main: Program>(of program: Main.Type) -> [any ParsableCommand.Type] {
         [
             Status<Main>.self, Members.self, Authority.self, Token.self, Pods.self, Add.self, Remove.self, Replace.self, TransferLeader.self,
-            Upgrade.self, Account.self,
+            Upgrade.self, ClusterVerify.self, Account.self,
         ]
     }
 }

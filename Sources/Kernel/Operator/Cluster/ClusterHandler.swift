@@ -31,6 +31,10 @@ struct ClusterHandler: Sendable {
         case .removeNode(let id): try await remove(NodeID(id))
         case .transferLeadership(let id): Answer(error: try await member.transferLeadership(to: id.map(NodeID.init)))
         case .holdUpgrade(let isHeld): Answer(error: try await member.holdUpgrade(isHeld))
+        case .verify: Answer(json: try await VerificationHandler(node: node).verify())
+        case .repairStates(let source, let isConfirmed):
+            Answer(json: try await VerificationHandler(node: node).repair(from: source, isConfirmed: isConfirmed))
+        case .compact: Answer(json: try await VerificationHandler(node: node).compact())
         case .snapshot(let isLocal): try await snapshot(isLocal: isLocal)
         }
     }

@@ -21,19 +21,28 @@ package enum ClusterRequest: AdminRequest {
     case rotateKeysAndEndSessions
     /// The first or the second step; answered when the cluster has noted it.
     case rotateAuthority(finishing: Bool)
+    /// The body is a ``ClusterVerify/Report``.
+    case verify
+    /// The body is a ``ClusterVerify/RepairPlan``. Nothing changes unless it is confirmed.
+    case repairStates(from: UInt64, isConfirmed: Bool)
+    /// The body is a ``Compact/Report``.
+    case compact
 
     package static var envelope: String? { nil }
 
     package var patienceSeconds: Int {
         switch self {
         case .status, .findings: 10
+        case .verify, .compact: 3_600
         default: 60
         }
     }
 
     package var auditFields: AuditFields? {
         switch self {
-        case .status, .findings, .pods(.show): nil
+        case .status, .findings, .pods(.show), .verify, .repairStates(_, false): nil
+        case .repairStates(let source, true): AuditFields(.write, "RepairStates", ["source": "\(source)"])
+        case .compact: AuditFields(.write, "CompactState")
         case .createToken(let seconds): AuditFields(.write, "CreateJoinToken", ["validSeconds": "\(seconds)"])
         case .pods(.trust(let trust)): AuditFields(.write, "TrustPods", ["issuer": trust.issuer])
         case .pods(.trustByFetchedKeys(let issuer, _, _)): AuditFields(.write, "TrustPods", ["issuer": issuer, "keys": "fetched"])

@@ -40,6 +40,8 @@ package struct ClusterStatus: Sendable {
         var diskHangs: Bool?
         /// See ``NodeStatus/conflictIndex``.
         var conflictIndex: UInt64?
+        /// Nil for a node that does not answer, or runs a release before 0.10.0.
+        var verification: NodeVerification?
     }
 
     var clusterID: String

@@ -70,6 +70,7 @@ enum ClusterTable {
     private static func role(_ row: ClusterStatus.Row) -> String {
         switch row.role {
         case "unreachable": row.sealed == true ? "sealed" : "does not answer"
+        case _ where row.verification?.damage != nil: "damaged"
         case "learner": "catching up"
         case "recovering": "repairs its log"
         case "retired": "removed"

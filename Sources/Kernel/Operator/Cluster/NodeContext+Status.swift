@@ -30,7 +30,7 @@ extension NodeContext {
                 levelMax: status?.levelMax,
                 state: record.state == .active ? "active" : "leaving", stateHash: hash?.hash, stateHashIndex: hash?.index, audit: status?.audit,
                 clock: view.clocks[record.id]?.verdict.rawValue, sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil,
-                diskHangs: status?.isDiskHanging, conflictIndex: status?.conflictIndex)
+                diskHangs: status?.isDiskHanging, conflictIndex: status?.conflictIndex, verification: status?.integrity.map(NodeVerification.init))
         }
         let health = Self.health(view, voters, rows)
         let keys = try KeysReport(member, store: store, view)
@@ -47,7 +47,7 @@ extension NodeContext {
         guard let leader = view.leader else { return .degraded }
         let isWell = rows.allSatisfy { row in
             row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active" && (row.certificateDays ?? 99) >= 3
-                && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true
+                && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true && row.verification?.isSound != false
         }
         return isWell && view.all.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
     }

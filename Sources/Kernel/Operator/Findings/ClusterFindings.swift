@@ -1,4 +1,5 @@
 internal import Node
+internal import State
 
 /// What needs attention in the cluster as one node sees it: members, disks, clocks, keys and releases. Pure.
 struct ClusterFindings {
@@ -16,14 +17,16 @@ struct ClusterFindings {
     var all: [Finding] { service + status.nodes.flatMap(findings) + [clocks, keys, authority].compactMap { $0 } }
 
     /// What means that the cluster's condition is not known. `conclave status` shows these without waiting for their grace period.
-    var service: [Finding] { ([majority, upgrade] + status.nodes.map(absence) + status.nodes.map(conflict)).compactMap { $0 } }
+    var service: [Finding] {
+        ([majority, upgrade] + status.nodes.map(absence) + status.nodes.map(conflict)).compactMap { $0 } + Self.stateFindings(status.nodes)
+    }
 
     private var majority: Finding? {
         let voters = status.nodes.filter(\.voter)
         // A leader steps down without a majority. So whoever follows one serves, also if this node cannot reach every voter.
         let followers = status.nodes.filter { $0.leader != nil }
         if status.health == .noQuorum, !followers.contains(where: { $0.id == status.node }) {
-            let reached = voters.count { $0.isAnswering && $0.conflictIndex == nil }
+            let reached = voters.count { $0.isAnswering && $0.isInConsensus }
             return Finding(
                 "no-majority", .critical,
                 text: "Node \(status.node) reaches \(reached) of \(voters.count) voting nodes, so it refuses reads and writes.",
@@ -40,7 +43,9 @@ struct ClusterFindings {
         return Finding(
             "no-spare-node", .advice,
             text: voters.count == 1 ? "The cluster has only one node." : "The cluster stops serving if it loses one more node.",
-            advice: voters.allSatisfy(\.isAnswering) ? "conclave cluster add --data-dir DIRECTORY" : "Bring back the nodes that do not answer.")
+            advice: !voters.allSatisfy(\.isAnswering)
+                ? "Bring back the nodes that do not answer."
+                : voters.allSatisfy(\.isInConsensus) ? "conclave cluster add --data-dir DIRECTORY" : "Fix the other findings on nodes.")
     }
 
     private func absence(_ row: ClusterStatus.Row) -> Finding? {
@@ -82,7 +87,7 @@ struct ClusterFindings {
                 advice: "Start the nodes that do not answer, or remove those that are lost.", grace: .seconds(15))
             return found
         }
-        if let applied = row.applied, applied < dueIndex, row.conflictIndex == nil {
+        if let applied = row.applied, applied < dueIndex, row.isInConsensus {
             add(
                 "node-lagging", .warning, "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
                 advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.", grace: .seconds(4))
@@ -145,7 +150,7 @@ struct ClusterFindings {
 
     private var upgrade: Finding? {
         let activate = "conclave cluster upgrade --activate --data-dir DIRECTORY"
-        let releases = Dictionary(grouping: status.nodes, by: \.version).sorted { $0.key < $1.key }
+        let releases = Dictionary(grouping: status.nodes, by: \.version).sorted { FeatureLevel.isVersion($0.key, before: $1.key) }
         let mix = releases.map { "\($0.key) on \(Self.names($0.value.map(\.id)))" }.joined(separator: "; ")
         let isHeld = status.upgradeHeld == true
         guard UpgradeReport(status).isComplete else {
@@ -170,4 +175,6 @@ struct ClusterFindings {
 
 extension ClusterStatus.Row {
     var isAnswering: Bool { role != "unreachable" }
+
+    fileprivate var isInConsensus: Bool { conflictIndex == nil && verification?.damage == nil }
 }

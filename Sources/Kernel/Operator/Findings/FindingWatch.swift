@@ -49,6 +49,7 @@ package final class FindingWatch: Sendable {
             isDiskHanging: { member.isDiskHanging }, isDiskSlow: { member.isDiskSlow })
         let kernel = [
             Check(name: "Nodes") { try await node.clusterFindings(commits) },
+            Check(name: "State") { try await node.stateFindings() },
             Check(name: "Certificate") { certificate.findings(of: watched.id, at: watched.now()) },
         ]
         let others = capabilities.map { capability in Check(name: Self.name(of: capability)) { try await capability.findings() } }

@@ -13,12 +13,15 @@ package struct StatusReport: Codable, Sendable {
         let leader: UInt64?
         let nodes: Int
         let nodesAnswering: Int
+        /// Nil from a node of a release before 0.10.0.
+        let verification: ClusterVerification?
 
         init(_ status: ClusterStatus) {
             (id, region, node) = (status.clusterID, status.region, status.node)
             // This node may be cut off from a leader that the others follow.
             leader = status.leader ?? status.nodes.compactMap(\.leader).first
             (nodes, nodesAnswering) = (status.nodes.count, status.nodes.count(where: \.isAnswering))
+            verification = ClusterVerification(status.nodes)
         }
     }
 
@@ -55,6 +58,7 @@ package struct StatusReport: Codable, Sendable {
             text += "Cluster \(cluster.id), region \(cluster.region): \(cluster.nodesAnswering) of \(cluster.nodes) \(nodes), \(leader). "
         }
         text += needsAttention ? "\(verdict).\n" : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
+        if let verification = cluster?.verification { text += "\(verification.sentence)\n" }
         for finding in findings {
             let since = finding.since.map { ", since " + UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" } ?? ""
             text += "\n\(finding.severity.rawValue, finding.severity.colour) \(finding.code.asOneLine): \(finding.subject.asOneLine)\(since)\n"

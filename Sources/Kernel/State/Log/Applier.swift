@@ -53,6 +53,10 @@ package final class Applier: Sendable {
         package var advanced: @Sendable () -> Void
         /// The hash of the state after every ``Applier/hashInterval``th entry.
         package var hashed: @Sendable (UInt64, Digest) -> Void
+        /// The checksum of all rows after an entry: at each commit, and every few seconds at an entry that all nodes choose alike.
+        package var checksummed: @Sendable (_ index: UInt64, _ checksum: UInt64, _ isPeriodic: Bool) -> Void = { _, _, _ in }
+        /// Applying has failed for good. Returns true if it has dealt with the cause; otherwise the failure is fatal. It may block.
+        package var handleFailure: @Sendable (any Error) -> Bool = { _ in false }
 
         package init(
             applied: @escaping @Sendable (ProposalID, Outcome) -> Void = { _, _ in }, advanced: @escaping @Sendable () -> Void = {},
@@ -115,8 +119,12 @@ package final class Applier: Sendable {
         removableIndexStorage = Atomic(appliedIndex)
         let worker = WorkerThread("apply") { [unowned self] in
             // `close` joins this thread before the last reference may go.
-            var loop = ApplyLoop(stateMachine: stateMachine, lastCommitted: appliedIndex, logger: logger, owner: self)
-            do { try loop.run() } catch { fatal("the state cannot be written: \(error)") }
+            do {
+                var loop = ApplyLoop(stateMachine: stateMachine, lastCommitted: appliedIndex, logger: logger, owner: self)
+                try loop.run()
+            } catch {
+                if !listener.handleFailure(error) { fatal("the state cannot be written: \(error)") }
+            }
         }
         thread.withLock { $0 = worker }
     }
@@ -286,6 +294,8 @@ package final class Applier: Sendable {
     }
     func tell(_ mutation: Mutation, _ outcome: Outcome) { listener.applied(mutation.id, outcome) }
     func tellHash(_ hash: Digest, at index: UInt64) { listener.hashed(index, hash) }
+    func tellChecksum(_ checksum: UInt64, at index: UInt64, isPeriodic: Bool = false) { listener.checksummed(index, checksum, isPeriodic) }
+
     func announce() {
         if !isAnnounced.exchange(true, ordering: .sequentiallyConsistent) { listener.advanced() }
     }

@@ -17,6 +17,8 @@ struct ApplyLoop: ~Copyable {
     private static let idleMilliseconds = (min: 20, max: 200)
     /// How long to wait before a commit that met a full disk is tried again, in milliseconds.
     private static let retryMilliseconds = 100
+    /// Busy nodes commit at different entries. So they also compare their rows at the first mutation of each such period of its time.
+    private static let comparisonMilliseconds: Int64 = 4_000
 
     private let stateMachine: any ReplicatedStateMachine
     private let schema: Schema
@@ -42,6 +44,7 @@ struct ApplyLoop: ~Copyable {
     private var completion: (@Sendable (Result<Outcome, ProposalFailure>) -> Void)?
     /// The node stops while the disk is full: the rest is the log's, until the next start.
     private var isAbandoned = false
+    private var comparedPeriod: Int64 = 0
 
     init(stateMachine: any ReplicatedStateMachine, lastCommitted: UInt64, logger: Logger, owner: Applier) {
         self.stateMachine = stateMachine
@@ -52,6 +55,7 @@ struct ApplyLoop: ~Copyable {
     }
 
     mutating func run() throws {
+        owner.tellChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
         while !isAbandoned {
             let patience = min(Self.idleMilliseconds.min + uncommitted.count, Self.idleMilliseconds.max)
             let (works, isClosed) = owner.take(waiting: uncommitted.isEmpty ? nil : patience)
@@ -93,6 +97,10 @@ struct ApplyLoop: ~Copyable {
             var open = if let open = transaction.take() { open } else { try stateMachine.environment.beginWrite() }
             outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
             if entry.index % Applier.hashInterval == 0 { owner.tellHash(try stateMachine.stateHash(in: open), at: entry.index) }
+            if beginsComparisonPeriod(entry) {
+                try stateMachine.store(deferred, in: &open)
+                owner.tellChecksum(stateMachine.environment.contentChecksum(in: open), at: entry.index, isPeriodic: true)
+            }
             transaction = consume open
         } catch let error as LMDBError {
             // Its keys may be forgotten before it is opened again, and it must still get an outcome of its own.
@@ -110,14 +118,21 @@ struct ApplyLoop: ~Copyable {
         }
     }
 
+    private mutating func beginsComparisonPeriod(_ entry: Applier.Entry) -> Bool {
+        guard case .mutation(let mutation) = entry.content else { return false }
+        let period = mutation.at.millisecondsSince1970 / Self.comparisonMilliseconds
+        return exchange(&comparedPeriod, with: max(period, comparedPeriod)) < period
+    }
+
     private mutating func install(_ image: Applier.Image) throws {
         try commit()
         guard !isAbandoned else { return }
         owner.setInstalling(true)
-        let summary = try stateMachine.install(snapshot: image.path, willShow: owner.willShowImage)
+        let summary = try stateMachine.installFromPeer(snapshot: image.path, willShow: owner.willShowImage)
         owner.setInstalling(false)
         lastCommitted = summary.head.header.position.appliedIndex
         owner.setRemovableIndex(lastCommitted)
+        owner.tellChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
         owner.didApply(lastCommitted)
         owner.didCommit()
         image.completion(summary)
@@ -139,6 +154,7 @@ struct ApplyLoop: ~Copyable {
     private mutating func didCommit() {
         owner.setRemovableIndex(lastCommitted)
         if let last = uncommitted.last { lastCommitted = last.index }
+        owner.tellChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
         // After a sync that fails, so does the next write.
         if wantsSync, (try? stateMachine.environment.synchronize()) != nil { owner.setRemovableIndex(lastCommitted) }
         wantsSync = false

@@ -70,7 +70,7 @@ package protocol ReplicatedStateMachine: Sendable {
     /// Replaces the whole state by that of an image file, durably. On the thread that applies, outside a transaction.
     ///
     /// - Parameter willShow: Gets the image's position just before readers can see the new state, perhaps more than once.
-    func install(snapshot path: String, willShow: (UInt64) -> Void) throws -> SnapshotSummary
+    func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void) throws -> SnapshotSummary
 }
 
 extension StateStore: ReplicatedStateMachine {

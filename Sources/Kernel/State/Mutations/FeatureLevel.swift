@@ -23,7 +23,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
     /// The releases that brought the levels, in their order.
-    private static let releases = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]
+    private static let releases = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]
 
     /// What the first release knows.
     package static let v0_1 = Self(rawValue: 0)
@@ -44,8 +44,11 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static let v0_8 = Self(rawValue: 7)
     /// A copy of a cluster has no authority over the original, and no secret is replaced or destroyed on one witness.
     package static let v0_9 = Self(rawValue: 8)
+    /// Every node keeps checksums of its state, so a state without them is damaged.
+    package static let v0_10 = Self(rawValue: 9)
+
     /// The highest that this program knows.
-    package static let newest = v0_9
+    package static let newest = v0_10
 
     // MARK: Releases
 
@@ -53,9 +56,12 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package var release: String? { Self.releases.indices.contains(Int(rawValue)) ? Self.releases[Int(rawValue)] : nil }
 
     /// Whether a program of that version, like "0.2.0", knows the level.
-    package func isKnown(to version: String) -> Bool {
+    package func isKnown(to version: String) -> Bool { release.map { !Self.isVersion(version, before: $0) } ?? false }
+
+    /// Compares by numbers: as text, "0.10.0" would come before "0.9.0".
+    package static func isVersion(_ version: String, before other: String) -> Bool {
         func numbers(_ version: String) -> [Int] { version.split(separator: ".").map { Int($0) ?? 0 } }
-        return release.map { !numbers(version).lexicographicallyPrecedes(numbers($0)) } ?? false
+        return numbers(version).lexicographicallyPrecedes(numbers(other))
     }
 
     // MARK: Formats

@@ -14,6 +14,8 @@ package final class Schema: Sendable {
     /// By level.
     let migrations: [Migration]
     let pairedClusters: (any PairedClusters)?
+    /// In the order of their capabilities.
+    let salvageSteps: [Salvage.Step]
     let commandDecoders: TagDecoders<any StateCommand>
     let answerDecoders: TagDecoders<any StateAnswer>
     let refusalDecoders: TagDecoders<any StateRefusal>
@@ -32,6 +34,7 @@ package final class Schema: Sendable {
         observers = all.flatMap(\.observers)
         pairedClusters = observers.lazy.compactMap { $0 as? any PairedClusters }.first
         contexts = all.compactMap(\.context)
+        salvageSteps = all.compactMap(\.salvage)
         refusals = all.flatMap(\.refusals)
 
         var commands = TagDecoders<any StateCommand>()
@@ -65,6 +68,8 @@ package final class Schema: Sendable {
             throw .contradictory("it has a table '\(name)', which does not exist")
         }
     }
+
+    func table(named name: String) -> TableDescription? { tables.first { $0.name == name } }
 
     func sweep(of number: SweptTable) -> (table: TableDescription, rule: SweepRule)? { sweeps.first { $0.rule.number == number } }
 }

@@ -7,12 +7,15 @@ package struct StateDescription: Sendable {
     let migrations: [Migration]
     let observers: [any StateObserver]
     let context: (any AnyObject & Sendable)?
+    let salvage: Salvage.Step?
 
-    /// - Parameter context: What the capability's own rules need of the running program; see ``Schema/context(_:)``.
+    /// - Parameters:
+    ///   - context: What the capability's own rules need of the running program; see ``Schema/context(_:)``.
+    ///   - salvage: Makes the capability's rows agree again when some are lost.
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [], refusals: [any StateRefusal.Type] = [],
         tables: [TableDescription] = [], migrations: [Migration] = [], observers: [any StateObserver] = [],
-        context: (any AnyObject & Sendable)? = nil
+        context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil
     ) {
         self.commands = commands
         self.answers = answers
@@ -21,6 +24,7 @@ package struct StateDescription: Sendable {
         self.migrations = migrations
         self.observers = observers
         self.context = context
+        self.salvage = salvage
     }
 
     /// Of a capability without state.
@@ -31,5 +35,6 @@ package struct StateDescription: Sendable {
             AccountCommand.self, ClusterCommand.self, PodsCommand.self, RekeyCommand.self, AnchorTrail.self, SwitchAudit.self, MigrationStep.self,
             ClusterAccountCommand.self,
         ],
-        tables: [.accounts, .accessKeys, .identities, .nodes, .joinTokens, .cluster, .audit, .proposals, .proposalOrder, .meta])
+        tables: [.accounts, .accessKeys, .identities, .nodes, .joinTokens, .cluster, .audit, .proposals, .proposalOrder, .meta],
+        salvage: { try $0.salvageKernel() })
 }

@@ -19,7 +19,7 @@ package struct Backup: Sendable {
     package let path: String
     /// The keys of the cluster.
     package let keyring: Keyring
-    fileprivate let imageOffset: Int
+    let imageOffset: Int
 
     /// Opens the keys, which are authentic; nothing is known about the rest of the file.
     ///
@@ -85,8 +85,10 @@ package struct Backup: Sendable {
     }
 
     /// Reads the whole file, as a restore does, and checks everything in it.
-    package func verify(schema: Schema) throws(SnapshotError) -> SnapshotSummary {
-        try SnapshotFile.verify(try SnapshotReader(path: path, offset: imageOffset, keyring: keyring), schema: schema)
+    ///
+    /// - Parameter opensRows: False for a reader of single rows, which damage to other rows does not concern.
+    package func verify(schema: Schema, opensRows: Bool = true) throws(SnapshotError) -> SnapshotSummary {
+        try SnapshotFile.verify(try SnapshotReader(path: path, offset: imageOffset, keyring: keyring), schema: schema, opensRows: opensRows)
     }
 
     /// Passes an image on as a backup, to something that cannot be read back, and checks everything in it on the way.
@@ -118,8 +120,12 @@ package struct Backup: Sendable {
 
 extension StateStore {
     /// Replaces the whole state by that of a backup; see ``install(snapshot:)``.
+    ///
+    /// - Throws: Also ``StateDamage``, after the installation, if an earlier release has saved a damaged state.
     @discardableResult
-    package func install(_ backup: Backup) throws -> SnapshotSummary { try install(snapshot: backup.path, offset: backup.imageOffset) }
+    package func install(_ backup: Backup) throws -> SnapshotSummary {
+        try checkRows(installedFrom: try install(snapshot: backup.path, offset: backup.imageOffset))
+    }
 }
 
 /// Writes a backup, of mode 0600, that gets its name once it has been read back and is whole. Belongs to one thread.

@@ -23,6 +23,8 @@ package enum SnapshotError: Error, Equatable, CustomStringConvertible {
     case trailingBytes
     /// The image is authentic and contradicts itself: whoever wrote it had a fault.
     case contradictory(String)
+    /// The image is authentic, but the state was damaged when it was saved.
+    case damagedState(String)
 
     package var description: String {
         switch self {
@@ -38,6 +40,8 @@ package enum SnapshotError: Error, Equatable, CustomStringConvertible {
         case .truncated: "the snapshot is incomplete; use another copy"
         case .trailingBytes: "something was appended to the snapshot; use another copy"
         case .contradictory(let what): "the snapshot contradicts itself: \(what); use one from another node"
+        case .damagedState(let cause):
+            "the snapshot holds a damaged state: \(cause); use another one, or restore this one with --salvage"
         }
     }
 }

@@ -8,14 +8,21 @@ package enum SnapshotFile {
         try verify(try SnapshotReader(path: path, keyring: keyring), schema: schema)
     }
 
-    static func verify(_ reader: SnapshotReader, schema: Schema) throws(SnapshotError) -> SnapshotSummary {
+    /// - Parameter opensRows: Also opens every sealed row, since an earlier release may have saved damaged ones.
+    static func verify(_ reader: SnapshotReader, schema: Schema, opensRows: Bool = true) throws(SnapshotError) -> SnapshotSummary {
         try schema.checkTables(ofSnapshot: reader.tables)
+        let isOpened = reader.tables.map { opensRows && schema.table(named: $0)?.isSealed == true }
+        var plaintext: [UInt8] = []
         do {
-            return try reader.readRows { _, _, _ in }
+            return try reader.readRows { number, key, value in
+                guard isOpened[number], (try? reader.keyring.openRecord(value, table: reader.tables[number], key: key, into: &plaintext)) == nil
+                else { return }
+                throw SnapshotError.damagedState(StateDamage(unopenedRow: key, of: reader.tables[number]).cause)
+            }
         } catch let error as SnapshotError {
             throw error
         } catch {
-            preconditionFailure("a visitor that does nothing throws nothing else")
+            preconditionFailure("the visitor throws nothing else")
         }
     }
 }

@@ -8,6 +8,7 @@ final class SnapshotReader {
     private let input: SnapshotInput
     private var opener: SnapshotOpener
     private var frameNumber: UInt64 = 0
+    let keyring: Keyring
     /// Authentic.
     let head: SnapshotHead
     /// Names of the tables in the image, by which its rows say where they belong.
@@ -25,7 +26,7 @@ final class SnapshotReader {
 
     /// Reads header and attachment of the image that comes next.
     init(_ input: SnapshotInput, keyring: Keyring) throws(SnapshotError) {
-        self.input = input
+        (self.input, self.keyring) = (input, keyring)
         let prefix = try input.read(SnapshotHeader.prefixByteCount)
         let (level, fieldsByteCount) = try SnapshotHeader.decode(prefix: prefix)
         let fields = try input.read(fieldsByteCount)
@@ -94,6 +95,30 @@ final class SnapshotReader {
         try meta.finish()
         guard try input.read(1).isEmpty else { throw SnapshotError.trailingBytes }
         return SnapshotSummary(head: head, tables: tables, trailer: counted, fileByteCount: input.byteCount, contentHash: input.finishHash())
+    }
+
+    /// Calls `visit` with each row that can be read, also from frames that are not authentic.
+    ///
+    /// - Parameter skip: Called at each place where rows may be missing.
+    /// - Returns: The number of rows that each table should have; nil if the end of the image is lost.
+    func salvageRows(
+        skip: () -> Void, _ visit: (_ table: Int, _ key: RawSpan, _ value: RawSpan, _ isAuthentic: Bool) throws -> Void
+    ) throws -> [UInt64]? {
+        while case let prefix = try input.read(SnapshotFormat.framePrefixByteCount), prefix.count == SnapshotFormat.framePrefixByteCount,
+            let (count, isLast) = SnapshotFormat.decode(framePrefix: prefix)
+        {
+            let sealed = try input.read(count)
+            let (plaintext, isAuthentic) = opener.openDamaged(sealed.span.bytes, isLast: isLast, isCut: sealed.count < count)
+            if isLast, isAuthentic { return try? SnapshotTrailer(decoding: plaintext.span.bytes).rowCounts }
+            if isLast { break }
+            do {
+                try SnapshotRow.forEach(in: plaintext.span.bytes) { table, key, value in
+                    if tables.indices.contains(table) { try visit(table, key, value, isAuthentic) } else { skip() }
+                }
+            } catch is SnapshotError { skip() }
+        }
+        skip()
+        return nil
     }
 
     private func check(trailer bytes: [UInt8], against counted: SnapshotTrailer) throws(SnapshotError) {

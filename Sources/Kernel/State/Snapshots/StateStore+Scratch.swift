@@ -15,7 +15,7 @@ extension StateStore {
         store: StateStore, saved: SnapshotSummary
     ) {
         // Rows lie less densely in a database than in an image, and each page that a growing tree leaves is free only later.
-        let saved = try backup.verify(schema: schema)
+        let saved = try backup.verify(schema: schema, opensRows: false)
         try ScratchTooSmall.check(directory, for: 2 * Int(saved.fileByteCount), sparing: spareByteCount)
         var path = Array("\(directory)/scratch-XXXXXX".utf8CString)
         guard mkdtemp(&path) != nil else { throw SnapshotError.file(.init(operation: .createBeside, path: directory, errno: errno)) }
@@ -27,32 +27,27 @@ extension StateStore {
         for name in ["data.mdb", "lock.mdb"] { unlink("\(scratch)/\(name)") }
         rmdir(scratch)
         let store = try StateStore(environment: try opened.get(), keyring: backup.keyring, scope: saved.head.header.scope, schema: schema)
-        try store.fill(from: backup, saved)
+        let read = try store.fill(from: try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring))
+        // The file may have been replaced since it was verified.
+        guard read.contentHash == saved.contentHash else { throw SnapshotError.altered(frame: 0) }
         return (store, saved)
     }
 
-    /// As ``install(_:)``, but in many transactions, for a state that nobody reads yet. LMDB keeps up to 512 MiB of one transaction in memory.
-    private func fill(from backup: Backup, _ saved: SnapshotSummary) throws {
-        let stepByteCount = 8 << 20
-        let targets = saved.tables.compactMap { source in tables.all.first { $0.name == source.name } }
-        precondition(targets.count == saved.tables.count, "verifying a backup refuses a table that the schema lacks")
+    /// As ``install(snapshot:willShow:)``, but in many transactions, for a state that nobody reads yet. After an error it is unusable.
+    package func fill(fromSnapshot path: String) throws {
+        _ = try checkRows(installedFrom: try fill(from: try SnapshotReader(path: path, keyring: keyring)))
+        try environment.synchronize()
+    }
+
+    private func fill(from reader: SnapshotReader) throws -> SnapshotSummary {
+        try schema.checkTables(ofSnapshot: reader.tables)
+        let targets = reader.tables.compactMap(schema.table(named:))
         try environment.write { txn in for table in tables.all { try table.raw.deleteAll(in: &txn) } }
-        keyring.use(term: saved.head.header.keyTerm)
-        var rows: [UInt8] = []
-        func writeRows() throws {
-            try environment.write { txn in
-                try SnapshotRow.forEach(in: rows.span.bytes) { number, key, value in try targets[number].raw.append(key, value, in: &txn) }
-            }
-            rows.removeAll(keepingCapacity: true)
-        }
-        let read = try backup.readRows { number, key, value in
-            // The file may have been replaced since it was verified.
-            guard number < targets.count else { throw SnapshotError.altered(frame: 0) }
-            SnapshotRow.append(table: number, key: key, value: value, to: &rows)
-            if rows.count >= stepByteCount { try writeRows() }
-        }
-        guard read.contentHash == saved.contentHash else { throw SnapshotError.altered(frame: 0) }
-        try writeRows()
+        keyring.use(term: reader.head.header.keyTerm)
+        let writer = BatchWriter(self)
+        let summary = try reader.readRows { number, key, value in try writer.append(key, value, to: targets[number]) }
+        try writer.commit()
+        return summary
     }
 }
 

@@ -33,7 +33,21 @@ extension StateStore {
         isCancelled: @escaping () -> Bool, attachment: (SnapshotOrigin) throws -> [UInt8],
         to destination: () throws(FileFailure) -> any SnapshotDestination
     ) throws -> SnapshotSummary {
-        try environment.read { txn in
+        do {
+            return try writeVerifiedImage(isCancelled: isCancelled, attachment: attachment, to: destination)
+        } catch {
+            guard let damage = StateDamage(error) else { throw error }
+            suspectDamage()
+            throw damage
+        }
+    }
+
+    /// Each table is compared with its checksum as it is read. An image that fails gets no trailer, so nobody accepts it.
+    private func writeVerifiedImage(
+        isCancelled: @escaping () -> Bool, attachment: (SnapshotOrigin) throws -> [UInt8],
+        to destination: () throws(FileFailure) -> any SnapshotDestination
+    ) throws -> SnapshotSummary {
+        try environment.readFile { reader, txn in
             let position = try position(in: txn).snapshotPosition
             let bytes = try attachment(SnapshotOrigin(position: position, membership: try membership(in: txn)))
             let output: any SnapshotDestination
@@ -43,11 +57,13 @@ extension StateStore {
             let writer = try SnapshotWriter(
                 to: output, keyring: keyring, scope: scope, position: position, level: level, tables: tables.map(\.name), attachment: bytes,
                 isCancelled: isCancelled)
+            guard reader.hasChecksums else { throw StateDamage(cause: "its checksums are missing or outdated") }
             for (number, table) in tables.enumerated() {
-                try table.raw.forEach(in: txn) { key, value in
-                    try writer.add(table: number, key: key, value: value)
-                    return .continue
-                }
+                try reader.forEachRow(of: table.name) { key, value in try writer.add(table: number, key: key, value: value) }
+            }
+            // A table may only seem to be empty.
+            for table in self.tables.all where !tables.contains(where: { $0 === table }) {
+                try reader.forEachRow(of: table.name) { _, _ in throw StoreError.corrupted(table: table.name) }
             }
             return try writer.finish()
         }
@@ -90,12 +106,29 @@ extension StateStore {
             keyring.use(term: reader.head.header.keyTerm)
             let tables = reader.tables.compactMap { table(named: $0) }
             let summary = try reader.readRows { number, key, value in try tables[number].raw.append(key, value, in: &txn) }
+            try environment.setUnchecked(summary.head.header.level < .v0_10, in: &txn)
             willShow(summary.head.header.position.appliedIndex)
             return summary
         }
         for table in tables.all { table.changedRows.noteAll(at: summary.head.header.position.appliedIndex) }
         changeFeed.noteAll(at: summary.head.header.position.appliedIndex)
         try environment.synchronize()
+        return summary
+    }
+
+    /// Installs an image that a node of any release has made.
+    ///
+    /// - Throws: Also ``StateDamage``, after the installation.
+    @discardableResult
+    package func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
+        try checkRows(installedFrom: try install(snapshot: path, willShow: willShow))
+    }
+
+    /// Releases before 0.10.0 do not verify the state that they make an image of.
+    func checkRows(installedFrom summary: SnapshotSummary) throws -> SnapshotSummary {
+        guard summary.head.header.level < .v0_10 else { return summary }
+        try checkRows()
+        try environment.write { txn in try environment.setUnchecked(false, in: &txn) }
         return summary
     }
 

@@ -20,11 +20,13 @@ package final class StateStore: Sendable {
     let migrations: [Migration]
     /// What the last applied entry left; taken by the one that is being applied.
     let applyMemory = Mutex(ApplyMemory())
+    let quarantined = Atomic(false)
+    let suspicionHandler = Mutex<(@Sendable () -> Void)?>(nil)
 
     /// Opens the state, or makes an empty one.
     ///
     /// - Throws: ``StoreError/foreign(what:found:expected:)`` when it belongs to another cluster or region,
-    ///   ``StoreError/unknownFormat(_:)``; `LMDBError`.
+    ///   ``StoreError/unknownFormat(_:)``; `LMDBError`; ``StateDamage`` for a state without checksums whose rows do not pass ``checkRows()``.
     package convenience init(environment: Environment, keyring: Keyring, scope: ARNScope, schema: Schema) throws {
         try self.init(environment: environment, keyring: keyring, scope: scope, schema: schema, migrations: schema.migrations)
     }
@@ -38,6 +40,10 @@ package final class StateStore: Sendable {
         tables = try StateTables(environment, schema)
         try checkIdentity()
         try useKeysOfState()
+        guard !environment.hasChecksums else { return }
+        // An earlier release wrote it last. Checksums would make damaged rows pass every later verification.
+        try checkRows()
+        try environment.rebuildChecksums()
     }
 
     /// Index of the last entry whose changes are committed: where a replay of the log begins after.

@@ -18,9 +18,10 @@ package final class StateTables: Sendable {
     package let all: [StateTable]
     private let byPlace: [StateTable?]
 
-    init(_ environment: Environment, _ schema: Schema) throws(LMDBError) {
+    init(_ environment: Environment, _ schema: Schema) throws {
         var byPlace = [StateTable?](repeating: nil, count: Int(UInt8.max) + 1)
-        for table in schema.tables { byPlace[Int(table.place)] = StateTable(name: table.name, raw: try environment.openRawTable(table.name)) }
+        let opened = try environment.openChecksummedTables(schema.tables.map { .init(name: $0.name, isMirrored: $0.isMirrored) })
+        for (table, raw) in zip(schema.tables, opened) { byPlace[Int(table.place)] = StateTable(name: table.name, raw: raw) }
         self.byPlace = byPlace
         all = byPlace.compactMap { $0 }
     }
@@ -57,14 +58,14 @@ extension TableDescription {
     static let cluster = TableDescription(
         "cluster", place: 9, sweep: .sealed(.cluster) { row, key, step in try step.renew(clusterRow: row, at: key) }, verify: nil)
     /// Proposal id -> outcome, of the last ``Limits/proposalsRemembered`` positions.
-    static let proposals = TableDescription("proposals", place: 10, sweep: nil, verify: nil)
+    static let proposals = TableDescription("proposals", place: 10, sweep: nil, verify: nil, isMirrored: false)
     /// Log index -> proposal id: the order in which proposals are forgotten.
-    static let proposalOrder = TableDescription("proposalOrder", place: 11, sweep: nil, verify: nil)
+    static let proposalOrder = TableDescription("proposalOrder", place: 11, sweep: nil, verify: nil, isMirrored: false)
     /// Account, key of the identity -> sealed record of a user, a group, a role or a policy. See ``ChangeIdentities``.
     package static let identities = TableDescription(
         "identities", place: 13, sweep: .sealed(.identities) { row, key, step in try step.renew(identity: row, at: key).content ?? row }, verify: nil)
     /// Node -> sealed ``AuditAnchor``; node and log index -> sealed ``AuditDebt``.
-    static let audit = TableDescription("audit", place: 22, sweep: .sealed(.audit), verify: nil)
+    static let audit = TableDescription("audit", place: 22, sweep: .sealed(.audit), verify: nil, isMirrored: false)
     /// Identity and ``MachinePosition``. Not part of the state hash, which it holds.
-    static let meta = TableDescription("meta", place: .max, sweep: nil, verify: nil)
+    static let meta = TableDescription("meta", place: .max, sweep: nil, verify: nil, isMirrored: false)
 }

@@ -10,7 +10,9 @@ extension AccountIdentities {
     package func policies(ofUser id: String) -> CallerPolicies? {
         compiled.policies(of: id) {
             guard let user = users[id: id] else { return nil }
-            return combined([user] + user.groups.compactMap { groups[id: $0] }, boundary: user.boundary)
+            let joined = user.groups.compactMap { groups[id: $0] }
+            // A missing group might have denied something.
+            return joined.count == user.groups.count ? combined([user] + joined, boundary: user.boundary) : nil
         }
     }
 

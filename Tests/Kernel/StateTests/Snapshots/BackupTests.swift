@@ -85,7 +85,8 @@ struct BackupTests {
     func drillOfUselessValue() throws {
         _ = try save()
         let backup = try Backup(path: directory.image, seal: seal)
-        #expect(throws: KeyringError.notAuthentic) { try backup.drill(in: directory.path, sparing: 0, schema: .shipped) }
+        let failure = #expect(throws: DrillFailure.self) { try backup.drill(in: directory.path, sparing: 0, schema: .shipped) }
+        #expect(failure?.description.contains("secret:s-") == true)
     }
 
     @Test("an image without its end, or under a key that the seal does not open, gets no name")

@@ -20,7 +20,7 @@ struct ImageAndRightsTests {
         var environment: Environment { store.environment }
         var schema: Schema { store.schema }
 
-        func install(snapshot path: String, willShow: (UInt64) -> Void) throws -> SnapshotSummary {
+        func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void) throws -> SnapshotSummary {
             let summary = try store.install(snapshot: path, willShow: willShow)
             didReplace.withLock { $0.take() }?()
             return summary

@@ -123,7 +123,7 @@ extension StateStore {
         try open(tables.invocations, key: row.span.bytes, in: txn).map(invocation(in:))
     }
 
-    private func invocation(in row: [UInt8]) throws -> Invocation {
+    func invocation(in row: [UInt8]) throws -> Invocation {
         try decode(tables.invocations) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.invocation() } }
     }
 }

@@ -126,3 +126,31 @@ private struct ListWalk {
         return ListCursor(Array(last.dropFirst(prefixCount)))
     }
 }
+
+extension StateStore {
+    /// Checks that the listing and the table of due deletions have exactly the rows that the secrets call for.
+    func checkListing() throws -> TableCheck {
+        try environment.read { txn in
+            var (listed, scheduled) = (0, 0)
+            try tables.secrets.raw.forEach(in: txn) { key, _ in
+                guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: tables.secrets.name) }
+                let (place, value) = (SecretPlace(record), ListKey.value(record).array)
+                for order in SecretOrder.allCases {
+                    guard try tables.listing.raw.get(ListKey.key(record, at: place, order: order).span.bytes, in: txn)?.array == value else {
+                        throw StateDamage(cause: "the listing lacks \(arn(of: record))")
+                    }
+                    listed += 1
+                }
+                guard let date = place.deletionDate else { return .continue }
+                guard try tables.deletions.raw.get(StateKeys.deletion(date: date, secret: record.number).span.bytes, in: txn)?.array == key.array
+                else { throw StateDamage(cause: "the scheduled deletions lack \(arn(of: record))") }
+                scheduled += 1
+                return .continue
+            }
+            guard try tables.listing.raw.count(in: txn) == listed, try tables.deletions.raw.count(in: txn) == scheduled else {
+                throw StateDamage(cause: "the listing names a secret that is missing")
+            }
+            return TableCheck(rowCount: listed, valueCount: 0, lostValueCount: 0)
+        }
+    }
+}

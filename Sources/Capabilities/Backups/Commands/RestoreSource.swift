@@ -1,0 +1,90 @@
+internal import ClusterIdentity
+internal import CommandLine
+internal import Glibc
+internal import Keyring
+internal import LMDB
+internal import Node
+internal import Operator
+internal import Seals
+internal import State
+internal import Telemetry
+
+/// What a restore reads, with its keys opened: a snapshot, or for a salvage also the data directory of a stopped node.
+struct RestoreSource {
+    private enum Content {
+        /// The snapshot keeps a downloaded file alive.
+        case snapshot(Backup, LocalSnapshot)
+        case directory(DataDirectory)
+    }
+
+    let keyring: Keyring
+    let key: SealKey
+    let region: String
+    /// Nil for a salvage.
+    let report: SnapshotReport?
+    private let content: Content
+
+    /// - Parameter target: The new data directory.
+    init(_ arguments: SnapshotArguments, isSalvage: Bool, _ seal: SealOptions, sealKeyFile: String, beside target: String, _ schema: Schema)
+        async throws
+    {
+        let directory = DataDirectory(path: arguments.file)
+        if directory.holdsNode {
+            guard isSalvage else { throw CommandFailure(description: "'\(directory.path)' is a node's data directory; to read that, add --salvage") }
+            try directory.lock()
+            key = try await seal.key(for: [try SealedKeyring(path: directory.keyringFile)], keyFile: sealKeyFile)
+            keyring = try Keyring.open(path: directory.keyringFile, seal: key)
+            (region, report, content) = (try directory.region(), nil, .directory(directory))
+            return
+        }
+        if isSalvage, directory.path.hasSuffix("data.mdb") || access(directory.path + "/data.mdb", F_OK) == 0 {
+            throw CommandFailure(description: "'\(directory.path)' is only the state of a node; give its whole data directory, which has the keys")
+        }
+        let snapshot = try await arguments.source.fetch(into: Self.place(beside: target))
+        let backup: Backup
+        if isSalvage {
+            (backup, key) = try await snapshot.opened(by: seal, sealKeyFile: sealKeyFile)
+            (region, report) = (try Salvage.scope(of: backup).region, nil)
+        } else {
+            let verified = try await snapshot.verified(by: seal, sealKeyFile: sealKeyFile, schema: schema)
+            (backup, key, region, report) = (verified.backup, verified.key, verified.report.region, verified.report)
+        }
+        (keyring, content) = (backup.keyring, .snapshot(backup, snapshot))
+    }
+
+    /// Where a download has room: in the data directory, or where that will be made.
+    private static func place(beside directory: String) -> String {
+        guard access(directory, F_OK) != 0 else { return directory }
+        return (directory.hasPrefix("/") ? "/" : "./") + directory.split(separator: "/").dropLast().joined(separator: "/")
+    }
+
+    /// Puts the state into an empty store.
+    ///
+    /// - Returns: What a salvage has lost; nil for a restore.
+    func fill(_ store: StateStore) throws -> [Salvage.Loss]? {
+        if report != nil, case .snapshot(let backup, _) = content {
+            try store.install(backup)
+            return nil
+        }
+        let salvage = Salvage(into: store)
+        switch content {
+        case .snapshot(let backup, _): try salvage.read(backup)
+        case .directory(let directory):
+            try salvage.read(stateDirectory: directory.stateDirectory)
+            do {
+                let node = try NodeIdentity.read(from: directory.identityFile, keyring: keyring).node
+                try salvage.replayLog(try directory.nodeSettings(keyring: keyring, node: node))
+            } catch {
+                salvage.report("the latest writes", "may be lost, because the log cannot be read: \(error)")
+            }
+        }
+        try salvage.finish()
+        if try store.clusterRecord() == nil {
+            let authority = try ClusterAuthority.make(keyring: keyring, now: WallClock.seconds)
+            try salvage.replaceAuthority(pem: authority.authorityPEM, sealedKey: authority.sealedKey, at: WallClock.now)
+        }
+        // The new cluster's checksums will cover these rows as they are.
+        try store.checkRows()
+        return salvage.losses
+    }
+}

@@ -1,0 +1,41 @@
+internal import Crypto
+internal import Keyring
+internal import LMDB
+package import State
+
+extension Salvage {
+    /// Whether a key that is missing may have been lost, and not deleted.
+    package var mayHaveLostKeys: Bool { !lost(store.tables.keys).isEmpty }
+
+    /// A key's policy is in its own row, so a key is either whole or lost. Removes what is left of the lost ones.
+    func salvageKeys() throws {
+        let tables = store.tables
+        reportRows(of: tables.keys, content: "KMS keys, aliases and grants")
+        var (keptKeys, keptMaterial) = (Set<KeyID>(), Set<[UInt8]>())
+        for key in try store.keys(where: { _ in true }) {
+            try store.environment.write { txn in
+                try recreateAccountRow(key.id.account, in: &txn)
+                keptKeys.insert(key.id)
+                for generation in key.generations {
+                    let reference = Array(generation.reference.utf8)
+                    keptMaterial.insert(reference)
+                    guard (try? store.material(generation, in: txn)) == nil else { continue }
+                    // New material keeps the key usable, with its other generations.
+                    let wrapped = try store.keyring.wrapKeyMaterial(.random(count: AESGCM.keyByteCount), reference: generation.reference)
+                    try seal(wrapped, in: tables.keyMaterial, key: reference, &txn)
+                    report(key.id.arn(in: store.scope), "generation \(generation.number) is lost, and with it all that it has encrypted")
+                }
+            }
+        }
+        try update(tables.keyMaterial) { reference, txn in
+            guard !keptMaterial.contains(reference) else { return }
+            try tables.keyMaterial.raw.delete(reference.span.bytes, in: &txn)
+            guard let key = KeyGeneration(reference: String(decoding: reference, as: UTF8.self))?.key, !lost(tables.keys).isEmpty else { return }
+            report(key.arn(in: store.scope), "is lost, and with it all that it has encrypted")
+        }
+        try update(tables.keys) { row, txn in
+            guard let key = try store.key(namedByRow: row, in: txn), !key.isDefault, !keptKeys.contains(key) else { return }
+            try tables.keys.raw.delete(row.span.bytes, in: &txn)
+        }
+    }
+}

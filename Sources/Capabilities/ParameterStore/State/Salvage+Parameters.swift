@@ -1,0 +1,42 @@
+internal import ByteCodec
+internal import LMDB
+internal import State
+
+extension Salvage {
+    /// Marks the lost older versions, and builds the counts and the index of policies anew.
+    func salvageParameters() throws {
+        let tables = store.tables
+        reportRows(of: tables.parameters, content: "parameters")
+        try clear(tables.parameterCounts, tables.parameterPolicies)
+        if !lost(tables[.parameterRemovals]).isEmpty { try clear(tables[.parameterRemovals]) }
+        var (counts, numbers) = ([AccountID: ParameterCounts](), Set<UInt64>())
+        try update(tables.parameters) { key, txn in
+            guard let record = try store.parameter(at: key.span.bytes, in: txn) else { return }
+            guard (try? store.checkValue(of: record.current, in: record, txn)) != nil else {
+                try tables.parameters.raw.delete(key.span.bytes, in: &txn)
+                return report(record.id.arn(in: store.scope), "is lost with the material of its KMS key")
+            }
+            numbers.insert(record.number)
+            counts[record.id.account, default: ParameterCounts()][record.current.settings.tier] += 1
+            if !record.current.policies.isEmpty {
+                try tables.parameterPolicies.raw.put(key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
+            }
+            for number in record.versions.dropLast() {
+                do {
+                    if let version = try store.version(number, of: record, in: txn) { _ = try store.checkValue(of: version, in: record, txn) }
+                } catch {
+                    try seal(OlderVersion.lostRow, in: tables.parameterVersions, key: OlderVersion.key(of: record.number, number).array, &txn)
+                    report(record.id.arn(in: store.scope), "version \(number) is lost")
+                }
+            }
+        }
+        try store.environment.write { txn in
+            for (account, counts) in counts {
+                try tables.parameterCounts.raw.put(StateKeys.account(account).span.bytes, counts.encoded.span.bytes, in: &txn)
+                try recreateAccountRow(account, in: &txn)
+            }
+        }
+        try deleteRows(of: tables.parameterVersions, exceptNumbers: numbers)
+        resourceNumbers.formUnion(numbers)
+    }
+}

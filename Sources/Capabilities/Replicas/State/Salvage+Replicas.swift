@@ -1,0 +1,30 @@
+internal import ByteCodec
+internal import LMDB
+internal import Secrets
+internal import State
+
+extension Salvage {
+    /// Keeps the replaced secrets as far as they can be read, and drops the rows about lost secrets.
+    func salvageReplicas() throws {
+        let tables = store.tables
+        reportRows(of: tables.regions, content: "paired regions, links between accounts and replaced secrets")
+        if !lost(tables.replication).isEmpty || !lost(tables.deliveries).isEmpty {
+            report("replicas", "some secrets may have lost their replicas' settings or a pending change; compare them with the other regions")
+        }
+        for var secret in try store.replacedSecrets() {
+            try store.environment.write { txn in
+                guard try keepReadableVersions(of: &secret.record, in: txn) else { return }
+                var row: [UInt8] = []
+                secret.encode(to: &row)
+                try seal(row, in: tables.regions, key: secret.key.array, &txn)
+            }
+        }
+        // A delivery may outlive its secret, to tell a region of the removal. So only those go that cannot be read.
+        try update(tables.deliveries) { key, txn in
+            guard let row = try tables.deliveries.raw.get(key.span.bytes, in: txn)?.array, (try? DeliveryRow(decoding: row.span.bytes)) == nil
+            else { return }
+            try tables.deliveries.raw.delete(key.span.bytes, in: &txn)
+        }
+        afterAllSteps { [unowned self] in try deleteRows(of: tables.replication, exceptNumbers: resourceNumbers) }
+    }
+}

@@ -1,0 +1,78 @@
+internal import Keyring
+internal import Logging
+internal import Raft
+internal import State
+internal import Synchronization
+
+/// Compares this node's state with each peer's, by the statuses that they exchange.
+///
+/// A difference starts a verification on both sides, and the side that fails it is repaired. If both pass, nobody knows which is right: the
+/// majority may have passed damage around before it kept checksums. Nothing is overwritten then until the operator chooses.
+extension PeerDesk {
+    var integrity: NodeStatus.Integrity {
+        let answering = Set(freshStatuses().map(\.id))
+        let equal = comparisons.filter { $0.value.isEqual && $0.value.coversRows && answering.contains($0.key.raw) }
+        var integrity = NodeStatus.Integrity(
+            verifiedAt: verifier.passedAt.millisecondsSince1970, checksums: hashes.recentChecksums, equalTo: equal.keys.map(\.raw).sorted(),
+            equalIndex: equal.values.map(\.index).min(), differsFrom: differingPeers.map(\.raw), isOutvoted: isOutvoted)
+        integrity.rejectedSnapshot = hashes.rejectedSnapshot.withLock { $0 }
+        switch verifier.lastResult {
+        case .passed: break
+        case .damaged(let cause): integrity.damage = cause
+        case .failed(let reason): integrity.failure = reason
+        }
+        return integrity
+    }
+
+    /// Those that are down count too.
+    var differingPeers: [NodeID] { comparisons.filter { !$0.value.isEqual && linked[$0.key] != nil }.keys.sorted() }
+
+    func compareState(with status: NodeStatus) {
+        let peer = NodeID(status.id)
+        // After a log conflict the states differ for a known reason, and a damaged state is replaced anyway.
+        if conflict != nil || !status.isInConsensus {
+            comparisons[peer] = nil
+        } else if let comparison = hashes.compare(changes: status.stateHashes, checksums: status.integrity?.checksums) {
+            if !comparison.isEqual, comparisons[peer]?.isEqual != false {
+                logger.error("the state differs from that of another node", metadata: ["node": "\(peer)", "index": "\(comparison.index)"])
+                store.suspectDamage()
+            }
+            comparisons[peer] = comparison
+        }
+        updateOutvoted()
+    }
+
+    /// Stops answering clients while a majority agrees on another state, and starts again when a majority agrees with this one.
+    func updateOutvoted() {
+        hashes.isDisputed.store(!differingPeers.isEmpty, ordering: .relaxed)
+        let voters = node.board.facts.membership.membership.allVoters
+        let agreeing = voters.count { $0 == node.id || comparisons[$0]?.isEqual == true }
+        if agreeing > voters.count / 2 || conflict != nil { return setOutvoted(false) }
+        guard !differingPeers.isEmpty else { return }
+        let others = freshStatuses().filter { $0.isInConsensus && voters.contains(NodeID($0.id)) }
+        let index =
+            hashes.divergence(fromChecksums: others.compactMap(\.integrity?.checksums), voterCount: voters.count)
+            ?? hashes.divergence(from: others.map(\.stateHashes), voterCount: voters.count)
+        if index != nil { setOutvoted(true) }
+    }
+
+    /// Called at the start, so that a restart does not let the node answer until its first comparison.
+    func restoreOutvoted() {
+        isOutvoted = configuration.outvotedFile.map(PrivateFile.exists) ?? false
+        if isOutvoted { store.isQuarantined = true }
+    }
+
+    private func setOutvoted(_ isNow: Bool) {
+        guard isNow != isOutvoted, !isBeingReplaced, integrity.damage == nil else { return }
+        (isOutvoted, store.isQuarantined) = (isNow, isNow)
+        if isNow {
+            logger.critical("the state of this node differs from that of the majority; it answers no clients until an operator chooses one")
+        } else {
+            logger.notice("the state of this node no longer differs from that of the majority")
+        }
+        guard let path = configuration.outvotedFile else { return }
+        do { if isNow { try PrivateFile.write(RawSpan(), to: path) } else { try PrivateFile.remove(path) } } catch {
+            logger.error("the result of the comparison cannot be recorded", metadata: ["error": "\(error)"])
+        }
+    }
+}

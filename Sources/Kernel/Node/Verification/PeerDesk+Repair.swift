@@ -1,0 +1,73 @@
+internal import Dispatch
+internal import Glibc
+internal import Logging
+internal import NIOCore
+internal import PeerLinks
+internal import Raft
+internal import State
+
+/// The sound node's side of a repair: it makes a verified image, and hands it out in chunks. ``StateRepair`` is the other side.
+extension PeerDesk {
+    private static let chunkByteCount = 1 << 20
+
+    func answerRepairImage(_ body: ByteBuffer, from peer: NodeID) -> EventLoopFuture<PeerReply> {
+        guard let request = body.decoded(as: RepairImageRequest.self), isActive(peer) else { return node.eventLoop.makeSucceededFuture(.none) }
+        if let refusal = refusal(of: request, from: peer) {
+            return node.eventLoop.makeSucceededFuture(PeerReply(json: RepairImageOffer.refusal(refusal)))
+        }
+        pendingImagePeers.insert(peer)
+        return offEventLoop { [store, logger, path = repairImagePath(for: peer)] in
+            do {
+                let summary = try store.writeSnapshot(to: path) { _ in [] }
+                logger.notice("made a snapshot for the repair of another node", metadata: ["node": "\(peer)", "bytes": "\(summary.fileByteCount)"])
+                return PeerReply(json: RepairImageOffer.image(byteCount: summary.fileByteCount))
+            } catch {
+                return PeerReply(json: RepairImageOffer.failure("cannot make a snapshot (\(error))"))
+            }
+        }.assumeIsolated().always { [self] _ in pendingImagePeers.remove(peer) }.nonisolated()
+    }
+
+    private func refusal(of request: RepairImageRequest, from peer: NodeID) -> String? {
+        let integrity = integrity
+        guard integrity.damage == nil, !isBeingReplaced, store.isTrusted || isOutvoted else { return "is damaged too" }
+        guard conflict == nil else { return "has a log conflict" }
+        guard node.applier.visibleIndex >= max(request.indexMin, 1) else { return "is too far behind" }
+        if let theirs = request.committedTerm, let own = node.committedTerm(at: request.committedIndex), own != theirs {
+            return "lacks writes that this node has confirmed"
+        }
+        guard !pendingImagePeers.contains(peer) else { return "is still making a snapshot" }
+        guard !request.isChosen else { return nil }
+        if isOutvoted || differingPeers.contains(where: { $0 != peer }) { return "differs from another node" }
+        let others = freshStatuses().filter { $0.id != peer.raw && $0.isInConsensus && $0.integrity != nil }
+        return others.first { !integrity.equalTo.contains($0.id) }.map { "is not compared with node \($0.id) yet" }
+    }
+
+    /// The body is the offset. The image is deleted with its last chunk.
+    func answerRepairChunk(_ body: ByteBuffer, from peer: NodeID) -> EventLoopFuture<PeerReply> {
+        guard let offset = body.getInteger(at: body.readerIndex, as: Int64.self) else { return node.eventLoop.makeSucceededFuture(.none) }
+        return offEventLoop { [path = repairImagePath(for: peer)] in
+            guard let (bytes, isLast) = SnapshotDepot.chunk(of: path, from: offset, byteCount: Self.chunkByteCount) else { return .none }
+            if isLast { unlink(path) }
+            return PeerReply(status: 0, body: ByteBuffer(bytes: bytes))
+        }
+    }
+
+    func discardRepairImage(for peer: NodeID) { _ = offEventLoop { [path = repairImagePath(for: peer)] in unlink(path) } }
+
+    /// Has this node replace its state with that of another node, which the operator has chosen.
+    func replaceState(from source: NodeID) {
+        guard !isBeingReplaced else { return }
+        (isBeingReplaced, store.isQuarantined) = (true, true)
+        _ = offEventLoop { [onDamage = configuration.onDamage] in
+            onDamage(StateDamage(cause: "it differs from that of node \(source), which the operator has chosen"), source)
+        }
+    }
+
+    private func repairImagePath(for peer: NodeID) -> String { "\(configuration.node.snapshotDirectory)/repair-\(peer).image" }
+
+    private func offEventLoop<Value: Sendable>(_ work: @escaping @Sendable () -> Value) -> EventLoopFuture<Value> {
+        let promise = node.eventLoop.makePromise(of: Value.self)
+        DispatchQueue(label: "conclave.repair").async { promise.succeed(work()) }
+        return promise.futureResult
+    }
+}

@@ -1,0 +1,177 @@
+internal import ClusterIdentity
+internal import Crypto
+internal import Encodings
+package import Logging
+package import NIOCore
+internal import PeerLinks
+package import Raft
+internal import State
+internal import Synchronization
+internal import WriteAheadLog
+
+/// The links of a node during its ``StateRepair``. They tell the peers that the node is damaged, and drop the messages of the consensus.
+///
+/// Safe from any thread.
+package final class RepairLinks: Sendable {
+    package struct Environment: Sendable {
+        let eventLoop: any EventLoop
+        let logger: Logger
+        let ended: @Sendable (String) -> Void
+
+        /// - Parameter ended: The node was removed, or another process has its identity.
+        package init(eventLoop: any EventLoop, logger: Logger, ended: @escaping @Sendable (String) -> Void) {
+            (self.eventLoop, self.logger, self.ended) = (eventLoop, logger, ended)
+        }
+    }
+
+    /// What the handler and the repair share.
+    fileprivate final class Shared: Sendable {
+        let blockedReason = Mutex<String?>(nil)
+        let chosenSource = Mutex<NodeID?>(nil)
+    }
+
+    private let transport: PeerTransport
+    private let handler: NIOLoopBound<RepairHandler>
+    private let shared: Shared
+    private let question: ByteBuffer
+    private let environment: Environment
+
+    private init(_ transport: PeerTransport, _ handler: RepairHandler, question: ByteBuffer, _ environment: Environment) {
+        (self.transport, self.question, self.environment, shared) = (transport, question, environment, handler.shared)
+        self.handler = NIOLoopBound(handler, eventLoop: environment.eventLoop)
+    }
+
+    static func start(
+        _ configuration: ClusterMember.Configuration, log: RecoveredLog, damage: String, _ environment: Environment
+    ) async throws -> RepairLinks {
+        let identity = configuration.identity
+        guard let name = PeerIdentity(cluster: identity.clusterID, node: identity.node) else {
+            throw NodeProblem(description: "the cluster id '\(identity.clusterID)' cannot stand in a certificate")
+        }
+        let nodes = try KnownNodes.read(configuration.knownNodesFile)
+        let question = StatusQuestion(
+            claim: IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max)),
+            reach: IdentityClaims.Reach(found: log.isDamaged ? .max : log.lastIndex.raw), address: configuration.peerAddress
+        ).encode()
+        let links = try await environment.eventLoop.submit {
+            let handler = RepairHandler(configuration, nodes: nodes, term: log.hardState.term, damage: damage, environment)
+            let transport = try PeerTransport(
+                configuration: PeerTransportConfiguration(
+                    identity: name, listenHost: configuration.listenHost, listenPort: configuration.listenPort, buildVersion: configuration.version),
+                credential: identity.credential, authoritiesPEM: identity.authorityPEM, eventLoop: environment.eventLoop, logger: environment.logger,
+                handler: handler)
+            return RepairLinks(transport, handler, question: question, environment)
+        }.get()
+        _ = try await links.transport.start()
+        return links
+    }
+
+    /// Why the repair is blocked. The peers show it to the operator.
+    package func setBlockedReason(_ text: String?) { shared.blockedReason.withLock { $0 = text } }
+
+    /// The node whose state an operator has chosen through a peer, since the last call.
+    package func takeChosenSource() -> NodeID? { shared.chosenSource.withLock { $0.take() } }
+
+    package func close() async { await transport.shutdown() }
+
+    /// Claims this node's identity from each peer, as a running node does.
+    ///
+    /// - Returns: The peers, followers first, each with the reason why it cannot be a source.
+    package func candidates() async -> [(peer: NodeID, problem: String?)] {
+        let asked = try? await environment.eventLoop.submit { [self] in
+            let addresses = handler.value.addresses
+            transport.setPeers(addresses.mapValues { PeerAddress(host: $0.host, port: Int($0.port)) })
+            return addresses.keys.sorted().map {
+                ($0, transport.request(to: $0, kind: PeerQuestion.status.rawValue, body: question, timeout: PeerDesk.requestTimeout))
+            }
+        }.get()
+        var found: [(peer: NodeID, problem: String?, isLeader: Bool)] = []
+        for (peer, answer) in asked ?? [] {
+            let reply = try? await answer.get()
+            let refusal = reply.flatMap { IdentityClaims.Refusal(rawValue: $0.status) }
+            if refusal == .olderLife { environment.ended(IdentityClaims.Refusal.olderLife.sentence) }
+            let status = reply.flatMap { NodeStatus(decoding: Array($0.body.readableBytesView)) }
+            let problem: String? =
+                switch status {
+                case nil: refusal == nil ? "does not answer" : "reports a duplicate of this node"
+                case let status? where status.integrity == nil: "runs a release before 0.10.0"
+                case let status?: status.integrity?.damage == nil ? nil : "is damaged too"
+                }
+            found.append((peer, problem, status?.leader == peer.raw))
+        }
+        return (found.filter { !$0.isLeader } + found.filter(\.isLeader)).map { ($0.peer, $0.problem) }
+    }
+
+    func ask(_ peer: NodeID, _ question: PeerQuestion, _ body: ByteBuffer, timeout: TimeAmount) async throws -> ByteBuffer {
+        try await environment.eventLoop.flatSubmit { [transport] in
+            transport.request(to: peer, kind: question.rawValue, body: body, timeout: timeout, isBulk: true).map(\.body)
+        }.get()
+    }
+}
+
+/// Belongs to the event loop.
+private final class RepairHandler: PeerTransportHandler {
+    let shared = RepairLinks.Shared()
+    /// From the file of known nodes, and from what the peers say of themselves.
+    private(set) var addresses: [NodeID: NodeAddress]
+
+    private let configuration: ClusterMember.Configuration
+    private let nodes: [NodeRecord]
+    private let environment: RepairLinks.Environment
+    private let term: Term
+    private let damage: String
+
+    init(_ configuration: ClusterMember.Configuration, nodes: [NodeRecord], term: Term, damage: String, _ environment: RepairLinks.Environment) {
+        (self.configuration, self.nodes, self.term, self.damage, self.environment) = (configuration, nodes, term, damage, environment)
+        let peers = nodes.filter { $0.state == .active && $0.id != configuration.node.id }
+        addresses = Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.peerAddress) })
+    }
+
+    /// A node that has joined since the file was written is known by the cluster's authority alone.
+    func standing(of node: NodeID, certificate: Certificate) -> PeerStanding {
+        guard let record = nodes.first(where: { $0.id == node }) else { return nodes.allSatisfy { $0.id < node } ? .member : .unknown }
+        return record.state == .active && record.publicKeys.contains(certificate.publicKeySHA256) ? .member : .unknown
+    }
+
+    func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply> {
+        environment.eventLoop.makeSucceededFuture(reply(to: PeerQuestion(rawValue: kind), body, from: node))
+    }
+
+    private func reply(to question: PeerQuestion?, _ body: ByteBuffer, from node: NodeID) -> PeerReply {
+        switch question {
+        case .status:
+            if let address = StatusQuestion(decoding: body)?.address { addresses[node] = address }
+            return PeerReply(status: 0, body: ByteBuffer(bytes: status.encode()))
+        // The peers make the finding from the status.
+        case .findings: return PeerReply(status: 0, body: ByteBuffer(string: "[]"))
+        case .verify: return PeerReply(json: VerificationResult.damaged(cause: damage))
+        case .close:
+            let isClosed = body.getInteger(at: body.readerIndex, as: UInt64.self).map(configuration.close) ?? false
+            return PeerReply(status: 0, body: ByteBuffer(repeating: 1, count: isClosed ? 1 : 0))
+        case .replaceState:
+            guard let source = body.getInteger(at: body.readerIndex, as: UInt64.self) else { return .none }
+            shared.chosenSource.withLock { $0 = NodeID(source) }
+            return PeerReply(status: 0, body: ByteBuffer())
+        default: return .none
+        }
+    }
+
+    private var status: NodeStatus {
+        var status = NodeStatus(
+            NodeBoard.Facts(term: term), id: configuration.node.id, diskFreeByteCount: nil, isDiskLow: false,
+            certificateNotAfter: (try? Certificate(pem: configuration.identity.certificatePEM))?.notAfter ?? 0, version: configuration.version,
+            stateHashes: [])
+        status.role = "damaged"
+        status.levelMax = configuration.node.raft.featureLevelMax
+        status.heard = []
+        status.integrity = NodeStatus.Integrity(damage: damage, blockedReason: shared.blockedReason.withLock { $0 })
+        return status
+    }
+
+    func refused(by node: NodeID, _ end: LinkEnd) {
+        if end == .removed { environment.ended("node \(configuration.node.id) was removed from the cluster, as node \(node) says") }
+    }
+
+    func received(_ message: Message) {}
+    func connectionChanged(_ node: NodeID, isUp: Bool) {}
+}

@@ -1,0 +1,134 @@
+package import ArgumentParser
+internal import CommandLine
+internal import Node
+
+/// `conclave cluster verify`.
+package struct ClusterVerify: ParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "verify", abstract: "Verify the stored data of every node now, and compare the nodes.",
+        discussion: """
+            Nodes also do this at each start and once a day, and a damaged node repairs itself. The cluster serves meanwhile.
+
+            Exit status 0: every node has passed, and their data is equal. 1: a node is damaged, differs, or was not verified or compared.
+
+            Example:
+              conclave cluster verify --data-dir /var/lib/conclave
+            """)
+
+    @OptionGroup var node: RunningNode
+
+    @Option(help: ArgumentHelp("Instead of verifying, replace each state that is damaged or differs with that of this node.", valueName: "node"))
+    var repairFrom: UInt64?
+
+    @OptionGroup var confirmation: Confirmation
+
+    package init() {}
+
+    package func validate() throws {
+        if confirmation.acceptsLoss, repairFrom == nil { throw ValidationError("--accept-data-loss goes only with --repair-from") }
+    }
+
+    package func run() throws {
+        if let repairFrom { return try repair(from: repairFrom) }
+        let progress = ProgressLine("Verifying the nodes")
+        let answer = Result { try node.ask(ClusterRequest.verify) }
+        progress.end()
+        let report = try JSONText.value(Report.self, from: try answer.get())
+        FileHandles.print(node.format == .json ? JSONText.line(report) : report.text)
+        guard report.isSound else { throw ExitCode(1) }
+    }
+
+    private func repair(from source: UInt64) throws {
+        func ask(isConfirmed: Bool) throws -> RepairPlan {
+            try JSONText.value(RepairPlan.self, from: try node.ask(ClusterRequest.repairStates(from: source, isConfirmed: isConfirmed)))
+        }
+        func show(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
+        let plan = try ask(isConfirmed: false)
+        guard !plan.replaced.isEmpty else { return show(plan) }
+        try confirmation.run(typing: "repair", node.format) { isConfirmed in show(isConfirmed ? try ask(isConfirmed: true) : plan) }
+    }
+}
+
+extension ClusterVerify {
+    package struct Report: Codable, Sendable {
+        struct Node: Codable, Sendable {
+            enum Result: String, Codable, Sendable {
+                case passed
+                case damaged
+                case notVerified = "not verified"
+            }
+
+            let id: UInt64
+            let result: Result
+            /// The cause of the damage, or why the node was not verified.
+            var reason: String?
+            var comparison = NodeVerification.Comparison.notCompared
+            var differsFrom: [UInt64]?
+        }
+
+        let nodes: [Node]
+
+        var isSound: Bool { nodes.allSatisfy { $0.result == .passed && ($0.comparison == .equal || nodes.count == 1) } }
+
+        var text: String {
+            let lines = nodes.map { node in
+                switch (node.result, node.comparison) {
+                case (.passed, .equal): "Node \(node.id): verified, and equal to the other verified nodes."
+                case (.passed, .differs): "Node \(node.id): verified, but differs from \(ClusterFindings.names(node.differsFrom ?? []))."
+                case (.passed, .notCompared): "Node \(node.id): verified, and not compared with another node."
+                case (.damaged, _), (.notVerified, _): "Node \(node.id): \(node.result.rawValue): \(node.reason?.asOneLine ?? "")."
+                }
+            }
+            return (lines + (isSound ? [] : ["Run 'conclave status' to see what happens next."])).joined(separator: "\n") + "\n"
+        }
+    }
+
+    package struct RepairPlan: Codable, Sendable {
+        let source: UInt64
+        let replaced: [UInt64]
+        /// Whether the nodes that are left meanwhile are no majority.
+        let stopsService: Bool
+        let isDone: Bool
+
+        var text: String {
+            guard !replaced.isEmpty else { return "No node is damaged or differs from node \(source). Nothing was changed.\n" }
+            let names = ClusterFindings.names(replaced)
+            guard !isDone else { return "The repair of \(names) from node \(source) has begun. 'conclave status' shows how it goes.\n" }
+            return "The state of node \(source) will replace that of \(names). What only they hold is lost, except for a copy of each old file.\n"
+                + (stopsService ? "The cluster serves no clients until they have fetched it.\n" : "")
+        }
+    }
+}
+
+extension ClusterVerify.Report.Node {
+    /// - Parameters:
+    ///   - passed: The nodes that this one must be equal to.
+    ///   - index: Comparisons at earlier log entries do not count.
+    init(_ id: UInt64, _ result: VerificationResult, _ integrity: NodeStatus.Integrity?, among passed: [UInt64], comparedFrom index: UInt64) {
+        switch result {
+        case .damaged(let cause): self.init(id: id, result: .damaged, reason: cause)
+        case .failed(let reason): self.init(id: id, result: .notVerified, reason: reason)
+        case .passed:
+            self.init(id: id, result: .passed)
+            guard let integrity else { return }
+            if !integrity.differsFrom.isEmpty {
+                (comparison, differsFrom) = (.differs, integrity.differsFrom)
+            } else if passed.count > 1, passed.allSatisfy({ $0 == id || integrity.equalTo.contains($0) }), integrity.equalIndex ?? 0 >= index {
+                comparison = .equal
+            }
+        }
+    }
+}
+
+extension AdminHandler.Answer {
+    /// How a node that waits for its repair answers `conclave cluster verify`.
+    package static func verification(ofDamagedNode id: UInt64, cause: String, others: [(id: UInt64, reason: String)]) -> Self {
+        let nodes = others.map { ClusterVerify.Report.Node(id: $0.id, result: .notVerified, reason: $0.reason) }
+        return Self(json: ClusterVerify.Report(nodes: (nodes + [.init(id: id, result: .damaged, reason: cause)]).sorted { $0.id < $1.id }))
+    }
+
+    /// The same with `--repair-from`.
+    package static func repair(ofDamagedNode id: UInt64, from source: UInt64, isConfirmed: Bool) -> Self {
+        Self(json: ClusterVerify.RepairPlan(source: source, replaced: [id], stopsService: false, isDone: isConfirmed))
+    }
+}

@@ -1,0 +1,64 @@
+package import CommandLine
+internal import FoundationEssentials
+internal import Keyring
+package import State
+
+/// A node's durable verdict on its own state, and what has become of it. One JSON object in the data directory.
+package struct DamageRecord: Codable, Equatable, Sendable {
+    /// Damage so soon after a repair points to the disk or the memory, and another repair would not last either.
+    private static let recurrenceMilliseconds: Int64 = 86_400_000
+
+    /// Where the state came from with which the node went on.
+    package enum Source: Codable, Equatable, Sendable, CustomStringConvertible {
+        case node(UInt64)
+        case ownLog
+        /// The damage has passed, or the operator has put a sound file back.
+        case ownFile
+
+        package var description: String {
+            switch self {
+            case .node(let id): "the state of node \(id)"
+            case .ownLog: "its own log"
+            case .ownFile: "its own file, which is sound again"
+            }
+        }
+    }
+
+    package struct Repair: Codable, Equatable, Sendable {
+        /// In milliseconds since 1970, like ``DamageRecord/foundAt``.
+        package let at: Int64
+        package let source: Source
+    }
+
+    package let foundAt: Int64
+    package let cause: String
+    /// The node whose state the operator has chosen.
+    package var chosenSource: UInt64?
+    /// Whether the state was damaged again within a day of a repair.
+    package var isRecurring = false
+    /// Nil while the state has yet to be replaced.
+    package private(set) var repair: Repair?
+
+    /// - Parameter previous: The record that this one replaces.
+    package init(_ damage: StateDamage, chosenSource: UInt64? = nil, after previous: DamageRecord?, at now: Timestamp) {
+        (foundAt, cause, self.chosenSource) = (now.millisecondsSince1970, damage.cause, chosenSource)
+        isRecurring = previous?.repair.map { abs(foundAt - $0.at) < Self.recurrenceMilliseconds } ?? previous?.isRecurring ?? false
+    }
+
+    /// - Returns: Nil if there is none. A file that cannot be read counts as damage that is not repaired.
+    package init?(in directory: DataDirectory) {
+        guard PrivateFile.exists(directory.damageFile) else { return nil }
+        let read = try? JSONDecoder().decode(Self.self, from: Data(try TextFile.read(directory.damageFile).utf8))
+        self = read ?? Self(StateDamage(cause: "the record of an earlier verdict is unreadable"), after: nil, at: Timestamp(millisecondsSince1970: 0))
+    }
+
+    package mutating func noteRepair(from source: Source, at now: Timestamp) { repair = Repair(at: now.millisecondsSince1970, source: source) }
+
+    package func write(in directory: DataDirectory) throws(CommandFailure) {
+        // Numbers and texts always encode.
+        try TextFile.write(String(decoding: (try? JSONEncoder().encode(self)) ?? Data(), as: UTF8.self) + "\n", to: directory.damageFile)
+    }
+
+    /// Whether the repair is less than a day old.
+    func isRecent(at now: Timestamp) -> Bool { repair.map { now.millisecondsSince1970 - $0.at < Self.recurrenceMilliseconds } ?? true }
+}

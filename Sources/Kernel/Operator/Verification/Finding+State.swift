@@ -1,0 +1,118 @@
+internal import CommandLine
+internal import Keyring
+internal import LMDB
+internal import Node
+internal import Processes
+internal import State
+internal import struct Raft.NodeID
+
+/// Findings on the state files of nodes.
+extension Finding {
+    /// - Parameters:
+    ///   - blockedReason: Why the repair is blocked; nil if it is not.
+    ///   - isAlone: Whether the cluster has no other node.
+    package static func stateDamaged(on node: UInt64, cause: String, blockedReason: String?, isAlone: Bool) -> Finding {
+        let restore =
+            "stop the node, and restore a snapshot or keep what is readable: "
+            + "conclave operator snapshot restore --salvage ITS_DIRECTORY --seal-key-file FILE --data-dir NEW_DIRECTORY"
+        let advice =
+            if blockedReason == nil {
+                "Wait until the node has a sound state again."
+            } else if isAlone {
+                "Check the disk and the memory. Then \(restore)"
+            } else {
+                "Bring back or upgrade the nodes that are named. If none is, check the disk and the memory of node \(node), then replace that "
+                    + "node or name a sound one: conclave cluster verify --repair-from NODE --data-dir DIRECTORY. If no node is sound, \(restore)"
+            }
+        return Finding(
+            "state-damaged", .critical, subject: "node \(node)",
+            text: "The state file of node \(node) is damaged: \(cause). The node serves no clients"
+                + (blockedReason.map { ", and cannot repair itself: \($0)." } ?? " until it has repaired itself."), advice: advice)
+    }
+}
+
+extension NodeContext {
+    /// Below this much free space a compaction is not worth the advice.
+    private static let advisedFreeByteCountMin = 16 << 20
+
+    /// What only this node knows of its state file.
+    func stateFindings() async throws -> [Finding] {
+        let (node, now) = (member.node.id.raw, member.node.clock.now)
+        return try await blocking { [self] in
+            [repairFinding(of: node, at: now), try deletionFinding(of: node), try compactionAdvice(for: node)].compactMap { $0 }
+        }
+    }
+
+    /// No restart follows by itself, since the open file may be the only copy.
+    private func deletionFinding(of node: UInt64) throws -> Finding? {
+        guard try store.environment.isFileDeleted() else { return nil }
+        return Finding(
+            "state-deleted", .critical, subject: "node \(node)",
+            text: "The state file of node \(node) was deleted or replaced while the node runs. "
+                + "The node still has it open, and loses it at a restart.",
+            advice: "Write it again: conclave operator compact --data-dir ITS_DIRECTORY")
+    }
+
+    /// Lasts until the operator deletes the damaged copy.
+    private func repairFinding(of node: UInt64, at now: Timestamp) -> Finding? {
+        guard let record = DamageRecord(in: directory), let repair = record.repair, PrivateFile.exists(directory.damagedStateDirectory) else {
+            return nil
+        }
+        return Finding(
+            "state-repaired", record.isRecent(at: now) ? .warning : .advice, subject: "node \(node)",
+            text: "Node \(node) has recovered from \(repair.source). Its state file was damaged: \(record.cause).",
+            advice: "Check the disk and the memory of node \(node). Then, on its machine: rm -r \(directory.damagedStateDirectory.forShell)",
+            since: Timestamp(millisecondsSince1970: repair.at))
+    }
+
+    private func compactionAdvice(for node: UInt64) throws -> Finding? {
+        let file = try store.environment.statistics()
+        guard file.freeBytes >= Self.advisedFreeByteCountMin, file.freeBytes > file.usedBytes / 2 else { return nil }
+        return Finding(
+            "state-mostly-free", .advice, subject: "node \(node)",
+            text: "\(file.freeBytes >> 20) of the \(file.usedBytes >> 20) MiB in the state file of node \(node) are free, "
+                + "and may still hold deleted ciphertext.", advice: "conclave operator compact --data-dir ITS_DIRECTORY")
+    }
+}
+
+extension ClusterFindings {
+    /// What every node can tell from the statuses of the others.
+    static func stateFindings(_ rows: [ClusterStatus.Row]) -> [Finding] {
+        var found = rows.compactMap { row in
+            row.verification?.damage.map {
+                Finding.stateDamaged(on: row.id, cause: $0, blockedReason: row.verification?.blockedReason, isAlone: rows.count == 1)
+            }
+        }
+        for row in rows {
+            guard let failure = row.verification?.failure else { continue }
+            found.append(
+                Finding(
+                    "state-unverified", .warning, subject: "node \(row.id)", text: "The state of node \(row.id) is not verified: \(failure).",
+                    advice: "Fix that cause, or delete what is named if all nodes name it. Then run: conclave cluster verify --data-dir DIRECTORY"))
+        }
+        for row in rows {
+            guard let cause = row.verification?.rejectedSnapshot else { continue }
+            found.append(
+                Finding(
+                    "snapshot-rejected", .critical, subject: "node \(row.id)",
+                    text: "Node \(row.id) cannot catch up, because the leader's snapshot holds a damaged state: \(cause).",
+                    advice: "Upgrade the leader, so that it repairs itself, or let another node lead: "
+                        + "conclave cluster transfer-leader --data-dir DIRECTORY"))
+        }
+        return found + [difference(rows)].compactMap { $0 }
+    }
+
+    private static func difference(_ rows: [ClusterStatus.Row]) -> Finding? {
+        let pairs = Set(rows.flatMap { row in (row.verification?.differsFrom ?? []).map { [min(row.id, $0), max(row.id, $0)] } })
+        let outvoted = rows.filter { $0.verification?.outvoted == true }.map(\.id)
+        guard !pairs.isEmpty || !outvoted.isEmpty else { return nil }
+        let list = pairs.sorted { $0.lexicographicallyPrecedes($1) }.map { "\($0[0]) and \($0[1])" }.joined(separator: ", ")
+        let facts = pairs.isEmpty ? "The states of the nodes differ" : "The states of these nodes differ: \(list)"
+        return Finding(
+            "state-differs", .critical,
+            text: "\(facts). No verification tells which is right, so no state is overwritten and no node gets a snapshot."
+                + (outvoted.isEmpty ? "" : " The minority answers no clients: \(names(outvoted))."),
+            advice: "The majority may be wrong. Save each side with conclave operator snapshot save FILE --local, and compare what they hold. "
+                + "Then choose: conclave cluster verify --repair-from NODE --data-dir DIRECTORY", grace: .seconds(4))
+    }
+}

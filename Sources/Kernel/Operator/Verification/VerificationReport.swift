@@ -1,0 +1,69 @@
+internal import Encodings
+internal import Node
+
+/// What is known of one node's state file, in `conclave cluster status`.
+struct NodeVerification: Codable, Equatable, Sendable {
+    enum Comparison: String, Codable, Sendable {
+        case equal
+        case differs
+        /// No other node answers that keeps checksums, or none has been at the same log entry yet.
+        case notCompared = "not compared"
+    }
+
+    /// When a verification last passed, as RFC 3339.
+    var verifiedAt: String?
+    var comparison = Comparison.notCompared
+    /// The remaining members are those of `NodeStatus.Integrity`, and nil where they say nothing.
+    var differsFrom: [UInt64]?
+    var outvoted: Bool?
+    var failure: String?
+    var damage: String?
+    var blockedReason: String?
+    var rejectedSnapshot: String?
+
+    var isSound: Bool { comparison != .differs && outvoted == nil && damage == nil }
+}
+
+extension NodeVerification {
+    init(_ integrity: NodeStatus.Integrity) {
+        self.init(
+            verifiedAt: integrity.verifiedAt.map { UTCTime(millisecondsSince1970: $0).text.prefix(19) + "Z" },
+            comparison: !integrity.differsFrom.isEmpty ? .differs : integrity.equalTo.isEmpty ? .notCompared : .equal,
+            differsFrom: integrity.differsFrom.isEmpty ? nil : integrity.differsFrom, outvoted: integrity.isOutvoted ? true : nil,
+            failure: integrity.failure, damage: integrity.damage, blockedReason: integrity.blockedReason, rejectedSnapshot: integrity.rejectedSnapshot
+        )
+    }
+}
+
+/// The same for all nodes, in `conclave status`.
+struct ClusterVerification: Codable, Sendable {
+    /// The oldest among the last verifications of the nodes that answer.
+    let verifiedAt: String
+    /// `equal` only if that holds for every node.
+    let comparison: NodeVerification.Comparison
+    /// The nodes that do not answer, are damaged, or run a release without verification.
+    let unverified: [UInt64]
+    let notCompared: [UInt64]
+
+    /// - Returns: Nil if no node reports a verification.
+    init?(_ rows: [ClusterStatus.Row]) {
+        let verified = rows.filter { $0.verification?.verifiedAt != nil && $0.verification?.damage == nil }
+        guard let oldest = verified.compactMap(\.verification?.verifiedAt).min() else { return nil }
+        verifiedAt = oldest
+        unverified = rows.map(\.id).filter { id in !verified.contains { $0.id == id } }
+        notCompared = verified.filter { $0.verification?.comparison == .notCompared }.map(\.id)
+        let differs = rows.contains { $0.verification?.comparison == .differs }
+        comparison = differs ? .differs : unverified.isEmpty && notCompared.isEmpty ? .equal : .notCompared
+    }
+
+    var sentence: String {
+        let missing = unverified.isEmpty ? "" : ", except on \(ClusterFindings.names(unverified))"
+        let compared =
+            switch comparison {
+            case .equal: "equal on all nodes"
+            case .differs: "differs between nodes"
+            case .notCompared: "not compared on \(ClusterFindings.names((unverified + notCompared).sorted()))"
+            }
+        return "Stored data: verified at \(verifiedAt)\(missing); \(compared)."
+    }
+}

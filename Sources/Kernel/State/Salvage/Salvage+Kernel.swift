@@ -1,0 +1,53 @@
+import ByteCodec
+import Keyring
+package import LMDB
+import Raft
+
+extension Salvage {
+    /// The step for the kernel's tables.
+    func salvageKernel() throws {
+        let tables = store.tables
+        try clear(tables.proposalOrder)
+        reportRows(of: tables.accessKeys, content: "access keys of account roots ('conclave account root-key' makes a new one)")
+        reportRows(of: tables.audit, content: "audit anchors and pending audit records")
+        reportRows(of: tables.cluster, content: "cluster settings (audit switch, seals, snapshot schedule, identity providers, trusted pods)")
+        try recreateAccountRows()
+        try store.environment.write { txn in
+            // The keyring shows which keys exist. Without this row a rotation would reuse their terms.
+            guard try !tables.cluster.raw.contains(StateKeys.rekeying.span.bytes, in: txn), store.keyring.terms.upperBound > 1 else { return }
+            var rekeying = Rekeying()
+            (rekeying.oldestTerm, rekeying.newestTerm) = (store.keyring.terms.lowerBound, store.keyring.terms.upperBound)
+            var row: [UInt8] = []
+            rekeying.encode(to: &row)
+            try seal(row, in: tables.cluster, key: StateKeys.rekeying.array, &txn)
+        }
+    }
+
+    /// An account's row holds nothing but its date, so a lost one is made again from the rows that name the account.
+    private func recreateAccountRows() throws {
+        var accounts = Set(try store.accessKeys().map(\.account))
+        func note(_ key: [UInt8]) {
+            if let account = AccountID(rawValue: key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }) { accounts.insert(account) }
+        }
+        lost(store.tables.accounts).keys.forEach(note)
+        try update(store.tables.identities) { key, _ in note(key) }
+        try store.environment.write { txn in for account in accounts { try recreateAccountRow(account, in: &txn) } }
+    }
+
+    /// Makes an account's row again if it is lost.
+    package func recreateAccountRow(_ account: AccountID, in txn: inout WriteTransaction) throws {
+        let key = StateKeys.account(account).array
+        guard try !store.tables.accounts.raw.contains(key.span.bytes, in: txn) else { return }
+        try seal(AccountRecord(createdAt: Timestamp(millisecondsSince1970: 0)).encode(), in: store.tables.accounts, key: key, &txn)
+    }
+
+    /// Gives a state that has lost its ``ClusterRecord`` a new certificate authority.
+    package func replaceAuthority(pem: String, sealedKey: [UInt8], at time: Timestamp) throws {
+        // Far above the known ids, since the newest nodes may be lost too, and an id is never used twice.
+        let next = NodeID((try store.nodes().last?.id.raw ?? 0) + (lost(store.tables.nodes).isEmpty ? 1 : 1_000))
+        let record = ClusterRecord(
+            region: store.scope.region, createdAt: time, authorityPEM: pem, sealedAuthorityKey: sealedKey, nextNodeID: next, generation: 1)
+        try store.environment.write { txn in try seal(record.encode(), in: store.tables.cluster, key: StateKeys.cluster.array, &txn) }
+        report("certificate authority", "is lost and was replaced; clients must trust the new one")
+    }
+}

@@ -1,0 +1,115 @@
+import Keyring
+import LMDB
+
+/// Copies the rows of a damaged source that can be trusted.
+extension Salvage {
+    /// A longer row is not searched for a flipped bit: that takes time in the square of its length.
+    private static let correctedByteCountMax = 8_192
+    /// After so many failed searches the damage is not one of single bits.
+    private static let failedCorrectionsMax = 20
+
+    /// Reads the state file of a stopped node.
+    ///
+    /// - Throws: ``StateDamage`` if not even its header can be read; `LMDBError`.
+    package func read(stateDirectory path: String) throws {
+        let reader = try StateDamage.translating { try FileReader.salvaging(path) }
+        let writer = BatchWriter(store)
+        // A damaged name makes a table look empty, and only checksums tell which.
+        let hasStrayTable = !reader.hasChecksums && reader.filledTables.contains { store.schema.table(named: $0) == nil }
+        for table in store.schema.tables where table !== TableDescription.meta {
+            if hasStrayTable, !reader.filledTables.contains(table.name) {
+                lostRows[table.name] = GapTracker().finish(isComplete: false)
+                continue
+            }
+            let isIntact = try reader.salvageRows(of: table.name, skip: {}) { _, _ in }
+            // Tells exactly which rows there should be, also where an older page has come back.
+            var expected = isIntact == false ? try reader.mirror(of: table.name) : nil
+            var (tracker, failures, hasUnreadRows) = (GapTracker(), 0, false)
+            _ = try reader.salvageRows(of: table.name, skip: { tracker.skip() }) { key, value in
+                guard let row = authenticated(key, value, of: table, failures: &failures),
+                    expected == nil || expected?[row.key] == FileReader.checksum(key: row.key.span.bytes, value: row.value.span.bytes)
+                else {
+                    hasUnreadRows = true
+                    return tracker.skip()
+                }
+                expected?[row.key] = nil
+                tracker.keep(row.key)
+                try writer.put(row.key.span.bytes, row.value.span.bytes, in: table)
+            }
+            lostRows[table.name] = expected.map { LostRows(keys: Set($0.keys)) } ?? tracker.finish(isComplete: hasUnreadRows ? false : isIntact)
+        }
+        try writer.commit()
+        var stored: MachinePosition?
+        let isMetaIntact = try reader.salvageRows(of: TableDescription.meta.name, skip: {}) { key, value in
+            if key.array == MachinePosition.key { stored = try? MachinePosition(decoding: value) }
+        }
+        try repair(storedPosition: isMetaIntact == false ? nil : stored)
+    }
+
+    /// Where the cluster of a backup is. Its header is authentic.
+    package static func scope(of backup: Backup) throws -> ARNScope {
+        try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring).head.header.scope
+    }
+
+    /// Reads a backup that was altered or cut short, or that holds a damaged state.
+    package func read(_ backup: Backup) throws {
+        let reader = try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring)
+        try store.schema.checkTables(ofSnapshot: reader.tables)
+        let tables = reader.tables.compactMap(store.schema.table(named:))
+        let writer = BatchWriter(store)
+        var trackers = Array(repeating: GapTracker(), count: tables.count)
+        var (current, failures, isInGap, stored) = (0, 0, false, MachinePosition?.none)
+        // A gap may reach from one table to a later one.
+        func closeGap(at number: Int) {
+            if isInGap { for spanned in min(current, number)...max(current, number) { trackers[spanned].skip() } }
+            (current, isInGap) = (number, false)
+        }
+        let counts = try reader.salvageRows(skip: { isInGap = true }) { number, key, value, isAuthentic in
+            let table = tables[number]
+            // Of the rows without a seal, only values and indexes may come from an altered frame: the steps check or rebuild those.
+            let isCheckedLater = table.isSealed || !table.isMirrored && table !== TableDescription.meta
+            guard isAuthentic || isCheckedLater, let row = authenticated(key, value, of: table, failures: &failures) else {
+                isInGap = true
+                return
+            }
+            if table.isSealed || isAuthentic { closeGap(at: number) }
+            trackers[number].keep(row.key)
+            if table !== TableDescription.meta { return try writer.put(row.key.span.bytes, row.value.span.bytes, in: table) }
+            if row.key == MachinePosition.key { stored = try? MachinePosition(decoding: value) }
+        }
+        closeGap(at: tables.count - 1)
+        try writer.commit()
+        for (number, table) in tables.enumerated() {
+            let isComplete = counts.map { $0.indices.contains(number) && $0[number] == trackers[number].keptCount }
+            lostRows[table.name] = trackers[number].finish(isComplete: isComplete)
+        }
+        try repair(storedPosition: stored)
+    }
+
+    /// - Returns: The row, with one flipped bit put right if its seal shows which. Nil for a sealed row that does not open.
+    private func authenticated(
+        _ key: RawSpan, _ value: RawSpan, of table: TableDescription, failures: inout Int
+    ) -> (key: [UInt8], value: [UInt8])? {
+        guard (1...RawTable.keyByteCountMax).contains(key.byteCount) else { return nil }
+        var (key, value, plaintext) = (key.array, value.array, [UInt8]())
+        guard table.isSealed else { return (key, value) }
+        func opens() -> Bool { (try? store.keyring.openRecord(value.span.bytes, table: table.name, key: key.span.bytes, into: &plaintext)) != nil }
+        func flip(_ bit: Int) {
+            if bit / 8 < key.count { key[bit / 8] ^= 1 << (bit % 8) } else { value[bit / 8 - key.count] ^= 1 << (bit % 8) }
+        }
+        func correct() -> Bool {
+            guard failures < Self.failedCorrectionsMax else { return false }
+            for bit in 0..<8 * (key.count + (value.count <= Self.correctedByteCountMax ? value.count : 0)) {
+                flip(bit)
+                if opens() { return true }
+                flip(bit)
+            }
+            failures += 1
+            return false
+        }
+        guard opens() || correct() else { return nil }
+        revisionMax = max(revisionMax, store.keyring.recordRevision(value.span.bytes) ?? 0)
+        keyTermMax = max(keyTermMax, Keyring.term(ofRecord: value.span.bytes) ?? 1)
+        return (key, value)
+    }
+}

@@ -1,0 +1,94 @@
+internal import AuditRecords
+internal import ClusterIdentity
+internal import CommandLine
+internal import Glibc
+internal import HTTPServer
+internal import Keyring
+internal import Logging
+internal import NIOCore
+internal import NIOPosix
+internal import Node
+internal import Operator
+internal import Processes
+internal import Seals
+internal import State
+internal import Telemetry
+internal import Threads
+internal import struct Raft.NodeID
+
+/// Every repair begins at a start. A running node that finds damage records it and restarts, which also drops all that it has cached.
+extension NodeProcess {
+    /// Time to hand the leadership over, and to answer the requests in flight with a 503.
+    private static let restartDelayMicroseconds: UInt32 = 1_000_000
+
+    /// Verifies the state, and repairs it first if it is damaged.
+    ///
+    /// - Parameter records: Gets what the audit trail shall say of a repair.
+    /// - Returns: Nil when the node is to stop before it has a sound state.
+    func openVerifiedStore(
+        _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents, records: inout [AuditRecord]
+    ) async throws -> StateStore? {
+        while true {
+            if let verdict = DamageRecord(in: directory), verdict.repair == nil {
+                guard let record = try await repair(verdict, keyring, region, identity, process) else { return nil }
+                records.append(record)
+            }
+            let start = ContinuousClock.now
+            do {
+                let store = try directory.openStore(keyring: keyring, region: region, schema: Conclave.schema)
+                logger.info("the state is verified", metadata: ["duration.ms": "\(Int((.now - start) / .milliseconds(1)))"])
+                return store
+            } catch let damage as StateDamage {
+                try record(damage)
+            }
+        }
+    }
+
+    private func repair(
+        _ verdict: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents
+    ) async throws -> AuditRecord? {
+        var configuration = memberConfiguration(try directory.nodeSettings(keyring: keyring, node: identity.node), identity)
+        configuration.close = { [directory] number in
+            guard (try? Closing(of: directory).close(number)) != nil else { return false }
+            process.stop(.closed)
+            return true
+        }
+        let repair = try NodeRepair(verdict, in: directory, configuration, findings: findings, logger: logger)
+        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton) { line, _ in
+            await repair.answer(line)
+        }
+        let ops = try await startOps(repair.responder, OpenFileShares(settings, logger: .quiet))
+        let record = try await Self.listening("peer-listen", settings.peerHost, settings.peerPort) {
+            try await repair.run(keyring: keyring, region: region, process)
+        }
+        unlink(directory.opsAddressFile)
+        await ops?.shutdown(grace: .seconds(1))
+        await admin.close()
+        return record
+    }
+
+    /// Called when the node begins to serve. The state was just verified, so an earlier crash has another cause, and would repeat.
+    func enableRestartAfterCrash() {
+        guard unlink(directory.crashMarkerFile) == 0 else { return ProcessRestart.enableAfterStateCrash(marker: directory.crashMarkerFile) }
+        logger.critical("the node has crashed although its state file is sound; report this fault, since the next crash will end the process")
+    }
+
+    func record(_ damage: StateDamage, source: NodeID? = nil) throws {
+        unlink(directory.crashMarkerFile)
+        logger.critical("the state is damaged; the node serves no clients until it is repaired", metadata: ["cause": "\(damage.cause)"])
+        try DamageRecord(damage, chosenSource: source?.raw, after: DamageRecord(in: directory), at: WallClock.now).write(in: directory)
+    }
+
+    /// For a running node. It does not shut down in order, since whatever waits for the damaged state would wait for ever.
+    func restart(after damage: StateDamage, source: NodeID?, _ process: ProcessEvents) {
+        do { try record(damage, source: source) } catch {
+            logger.error("the damage cannot be recorded; the next start verifies the state again", metadata: ["error": "\(error)"])
+        }
+        _ = WorkerThread("restart") {
+            usleep(Self.restartDelayMicroseconds)
+            if process.isStopping, process.stopCause != .closed { _exit(0) }
+            do { try ProcessRestart.now() } catch { logger.critical("the node stops at once", metadata: ["error": "\(error)"]) }
+            _exit(1)
+        }
+    }
+}

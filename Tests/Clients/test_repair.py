@@ -1,0 +1,350 @@
+"""A node verifies its state file, grants nothing because of damage, and repairs itself from a peer."""
+from __future__ import annotations
+
+import json
+import os
+import random
+import shutil
+
+import pytest
+
+from harness.program import read_status
+from harness.state_file import PAGE_BYTES, StateFile
+from support import audit, findings
+from support.cluster import Cluster
+from support.damage import VALUE, fill, lift_the_deny, verdict, wait_until_repaired
+from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
+from support.keys import SHORT
+from support.load import Load
+from support.marks import IS_LONG, LONG
+from support.node import START_SECONDS, executable, new_name
+from support.operator import conclave, refusal
+from support.release import previous
+from support.waiting import wait_for
+from test_ops import is_healthy
+
+pytestmark = pytest.mark.about("kernel")
+
+
+def destroy_the_first_keys(node):
+    """Afterwards no node can rebuild its state from its log."""
+    assert conclave("operator", "rotate-keys", "--data-dir", node.data).returncode == 0
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    made = Cluster(tmp_path_factory.mktemp("repair"), options=WATCHED)
+    try:
+        guarded = fill(made.start().nodes[0])
+        destroy_the_first_keys(made.nodes[0])
+        yield made, guarded
+    finally:
+        made.end()
+
+
+@pytest.fixture
+def sound(shared):
+    """The cluster and its contents, with no memory of earlier damage."""
+    cluster, _ = shared
+    cluster.wait_until_healthy()
+    for node in cluster.nodes:
+        (node.data / "state-damage").unlink(missing_ok=True)
+        shutil.rmtree(node.data / "state.damaged", ignore_errors=True)
+    return shared
+
+
+def verify(node, *options):
+    return conclave("cluster", "verify", *options, "--data-dir", node.data)
+
+
+def results(node):
+    return {row["id"]: (row["result"], row["comparison"]) for row in json.loads(verify(node, "--format", "json").stdout)["nodes"]}
+
+
+def test_a_sound_cluster_is_verified_and_equal_also_under_load(sound):
+    cluster, _ = sound
+    node, load = cluster.nodes[0], Load(cluster)
+    load.goes_on()
+    done = verify(node)
+    load.end()
+    assert done.returncode == 0 and done.stdout.count("verified, and equal") == 3, done.stdout
+    summary = findings.status(node)["cluster"]["verification"]
+    assert summary["comparison"] == "equal" and summary["unverified"] == []
+    assert f"Stored data: verified at {summary['verified_at']}; equal on all nodes." in conclave("status", "--data-dir", node.data).stdout
+
+
+def test_a_flipped_bit_lifts_no_deny_and_the_node_repairs_itself_at_its_start(sound):
+    cluster, guarded = sound
+    leader, (node, _) = cluster.leader_and_others()
+    number = cluster.number(node)
+    assert node.stop() == 0
+    summary = findings.status(leader)["cluster"]["verification"]
+    assert (summary["comparison"], summary["unverified"]) == ("not compared", [number])
+    assert results(leader)[number] == ("not verified", "not compared")
+    lift_the_deny(node)
+    damaged = (node.data / "state" / "data.mdb").read_bytes()
+    name = leader.client().create_secret(Name=new_name(), SecretString="meanwhile")["Name"]
+
+    node.start(same_port=True)
+    guarded.check(node)
+    assert guarded.answer(node, guarded.root, name) == "meanwhile"
+    assert '"policies"' in verdict(node)["cause"] and (node.data / "state.damaged" / "data.mdb").read_bytes() == damaged
+    finding = wait_for_finding(leader, "state-repaired", f"node {number}", seen_by=[node])
+    assert finding["severity"] == "warning" and f"rm -r '{node.data}/state.damaged'" in finding["advice"]
+    assert audit.awaited(node, "StateRepaired")
+    shutil.rmtree(node.data / "state.damaged")
+    wait_for_no_finding(leader, "state-repaired", seen_by=[node])
+    assert verify(node).returncode == 0
+
+
+def test_a_running_leader_answers_503_hands_over_and_repairs_itself(sound):
+    cluster, guarded = sound
+    node, pid = cluster.leader(), cluster.leader().pid
+    guarded.check(node)
+    node.pause()
+    lift_the_deny(node)
+    node.resume()
+    assert guarded.answer(node, guarded.denied["by-resource"]) == "503"
+    assert guarded.answer(node, guarded.root, "other/01") == "503" and not is_healthy(node)
+    wait_until_repaired(node)
+    guarded.check(node)
+    assert node.pid == pid and node.is_running
+    cluster.wait_until_healthy()
+
+
+def truncate(file):
+    os.truncate(file.path, len(file.content) // 2)
+
+
+CASES = {
+    "a user's row": lambda file: file.spoil_value(file.row("identities", b"reader")),
+    "a parameter's name": lambda file: file.flip_key(file.row("parameters")),
+    "a key in the listing": lambda file: file.flip_key(file.rows["listing"][30]),
+    "a secret's name": lambda file: file.flip_key(file.row("secrets", b"guarded")),
+    "a value": lambda file: file.spoil_value(file.rows["values"][1]),
+    "a policy's text": lambda file: file.spoil_value(file.row("policies")),
+    "a zeroed page": lambda file: file.zero(file.row("secrets", b"other/20").page),
+    "a zeroed header": lambda file: file.zero(0),
+    "a truncated file": truncate,
+    "an empty file": lambda file: os.truncate(file.path, 0),
+    "a lost directory": lambda file: shutil.rmtree(file.path.parent),
+}
+
+
+@pytest.mark.parametrize("case", [case if case == "a zeroed header" else pytest.param(case, marks=LONG) for case in CASES])
+def test_each_kind_of_damage_is_repaired_before_the_node_serves(sound, case):
+    cluster, guarded = sound
+    node = cluster.leader_and_others()[1][0]
+    assert node.stop() == 0
+    CASES[case](StateFile(node.data))
+    node.start(same_port=True)
+    assert "repair" in verdict(node)
+    guarded.check(node)
+    assert node.client(service="ssm").get_parameter(Name="/app/setting", WithDecryption=True)["Parameter"]["Value"] == "three"
+
+
+def test_a_page_that_crashes_lmdb_restarts_the_node_into_its_repair(sound):
+    cluster, guarded = sound
+    node = cluster.leader_and_others()[1][0]
+    node.pause()
+    file = StateFile(node.data)
+    # The flag of a row with duplicates, which LMDB follows through a null pointer.
+    file.flip(file.row("secrets", b"guarded").key_offset - 4, 2)
+    node.resume()
+    assert guarded.answer(node, guarded.root) == "down"
+    wait_until_repaired(node)
+    assert "crashed while it used its state file" in node.log.read_text()
+    guarded.check(node)
+
+
+@pytest.mark.timeout(1200)
+def test_random_damage_under_a_running_node_gives_no_denied_caller_a_value(sound):
+    cluster, guarded = sound
+    node = cluster.leader_and_others()[1][0]
+    for seed in range(40 if IS_LONG else 2):
+        (node.data / "state-damage").unlink(missing_ok=True)
+        # A restart empties the caches, so that the rows are read.
+        assert node.stop() == 0
+        node.start(same_port=True)
+        node.pause()
+        what = StateFile(node.data).damage_at_random(random.Random(seed))
+        node.resume()
+        for signer in guarded.denied.values():
+            assert guarded.answer(node, signer) != VALUE, (seed, what)
+        verify(node)
+
+        def is_sound_again():
+            # A commit may have replaced the damaged page, and then there is nothing to repair.
+            return node.is_running and verify(node).returncode == 0
+
+        wait_for(is_sound_again, START_SECONDS, f"a sound state after {what} (seed {seed})", every=0.3)
+        node.wait_until_serving()
+        guarded.check(node)
+
+
+@LONG
+def test_the_next_verification_finds_an_older_page(sound):
+    cluster, guarded = sound
+    leader, (node, _) = cluster.leader_and_others()
+    name, client = new_name(), node.client()
+    client.create_secret(Name=name, SecretString="a")
+    client.describe_secret(SecretId=name)
+    before = StateFile(node.data)
+    client.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+    assert verify(node).returncode == 0
+    node.pause()
+    now = StateFile(node.data)
+    old, page = before.rows["values"][-1].page, now.rows["values"][-1].page
+    # As a lost write leaves it: with the right number, and older rows.
+    now.write(page * PAGE_BYTES + 8, before.content[old * PAGE_BYTES + 8:(old + 1) * PAGE_BYTES])
+    node.resume()
+    done = verify(leader)
+    assert done.returncode == 1 and f"Node {cluster.number(node)}: damaged" in done.stdout
+    wait_until_repaired(node)
+    guarded.check(node)
+
+
+def test_two_damaged_nodes_wait_for_the_sound_one_and_repair_without_a_majority(sound):
+    cluster, guarded = sound
+    source, *others = cluster.nodes
+    for node in cluster.nodes:
+        assert node.stop() == 0
+    for node in others:
+        lift_the_deny(node)
+        node.start(same_port=True, wait=False)
+    wait_for(lambda: all(map(verdict, others)), START_SECONDS, "the verdicts")
+    if IS_LONG:
+        wait_for(lambda: (others[0].data / "ops-address").exists(), START_SECONDS, "the health endpoint")
+        wait_for(lambda: "it is damaged too" in verify(others[0]).stdout, START_SECONDS, "the other node in the answer", every=0.3)
+        wait_for(lambda: "is damaged too" in findings.shown(others[0], "state-damaged")[0]["text"], START_SECONDS, "the obstacle", every=0.5)
+        assert not is_healthy(others[0]) and guarded.answer(others[0], guarded.root) == "down"
+    source.start(same_port=True)
+    for node in others:
+        wait_until_repaired(node)
+        guarded.check(node)
+
+
+@LONG
+def test_damage_that_recurs_keeps_the_node_out_until_the_operator_names_a_source(sound):
+    cluster, guarded = sound
+    leader, (node, _) = cluster.leader_and_others()
+    number, source = cluster.number(node), cluster.number(leader)
+    for waits in (True, False):
+        assert node.stop() == 0
+        lift_the_deny(node)
+        node.start(same_port=True, wait=waits)
+    wait_for(lambda: "second time" in str(findings.shown(leader, "state-damaged")), START_SECONDS, "the finding", every=0.5)
+    assert wait_for_finding(leader, "state-damaged", f"node {number}")["severity"] == "critical"
+    assert read_status(leader.data)["tolerated_losses"] == 0
+    # The verdict outlasts a restart, also if the file looks sound again.
+    assert node.stop() == 0
+    lift_the_deny(node)
+    node.start(same_port=True, wait=False)
+    wait_for(lambda: results(leader)[number][0] == "damaged", START_SECONDS, "the node to answer", every=0.5)
+    assert "is damaged itself" in refusal(verify(leader, "--repair-from", number))
+    assert "Nothing was changed" in verify(leader, "--repair-from", source).stdout and "repair" not in verdict(node)
+    assert verify(leader, "--repair-from", source, "--accept-data-loss").returncode == 0
+    wait_until_repaired(node)
+    guarded.check(node)
+
+
+@LONG
+def test_a_single_node_recovers_from_its_log_and_from_a_file_that_is_sound_again(make_node):
+    node = make_node(options=WATCHED).start()
+    guarded = fill(node)
+    assert node.stop() == 0
+    lift_the_deny(node)
+    node.start(wait=False)
+    wait_until_repaired(node)
+    guarded.check(node)
+    assert "its own log" in wait_for_finding(node, "state-repaired")["text"]
+
+    destroy_the_first_keys(node)
+    assert node.stop() == 0
+    (node.data / "state-damage").unlink()
+    lift_the_deny(node)
+    node.start(wait=False)
+    assert "restore --salvage" in wait_for(lambda: "cannot be repaired" in node.log_tail(3) and node.log_tail(3), START_SECONDS, "the verdict")
+    assert "there is no node 9" in refusal(verify(node, "--repair-from", 9, "--accept-data-loss"))
+    assert node.stop() == 0
+    lift_the_deny(node)
+    guarded.check(node.start())
+
+
+@LONG
+def test_a_file_that_is_deleted_under_the_node_is_written_again(make_node):
+    node = make_node(options=WATCHED).start()
+    guarded = fill(node)
+    destroy_the_first_keys(node)
+    shutil.rmtree(node.data / "state")
+    assert "was deleted" in verify(node).stdout
+    findings.follow(wait_for_finding(node, "state-deleted"), node)
+    assert verify(node).returncode == 0
+    node.kill()
+    guarded.check(node.start())
+    assert not verdict(node)
+
+
+def test_a_single_node_finds_damage_in_the_background_and_names_the_procedure(make_node):
+    node = make_node(options=[*WATCHED, *SHORT]).start()
+    guarded = fill(node)
+    destroy_the_first_keys(node)
+    assert verify(node).stdout == "Node 1: verified, and not compared with another node.\n"
+    node.client().list_secrets()
+    node.pause()
+    file = StateFile(node.data)
+    file.spoil_value(file.rows["values"][20])
+    node.resume()
+    # No backup is made of it.
+    saved = conclave("operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data)
+    assert saved.returncode != 0 and not (node.directory / "snapshot").exists()
+    wait_for(lambda: "cannot be repaired" in node.log.read_text(), START_SECONDS, "the verdict")
+    advice = wait_for_finding(node, "state-damaged", "node 1")["advice"]
+    assert "restore --salvage" in advice and not is_healthy(node) and guarded.answer(node, guarded.root) == "down"
+    assert verify(node).returncode == 1
+    assert node.stop() == 0
+    assert "is damaged" in refusal(conclave("cluster", "recover", "--data-dir", node.data))
+
+
+def hide_the_policy(node):
+    """Damage that no row shows: the table of policies looks as if it had always been empty."""
+    file = StateFile(node.data)
+    for page in file.pages[""]:
+        start = page * PAGE_BYTES
+        if (found := file.content.find(b"\x08\x00policies", start, start + PAGE_BYTES)) >= 0:
+            file.write(found + 10, bytes(40) + b"\xff" * 8)
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("damage", [pytest.param(lift_the_deny, marks=LONG), hide_the_policy])
+def test_at_the_upgrade_a_damaged_majority_does_not_overwrite_the_sound_node(tmp_path, damage):
+    cluster = Cluster(tmp_path, binary=previous("--last"), options=WATCHED)
+    try:
+        good, *bad = cluster.start().nodes
+        guarded, number = fill(good), cluster.number(good)
+        for node in cluster.nodes:
+            guarded.check(node)
+        for node in cluster.nodes:
+            assert node.stop() == 0
+            node.binary = executable()
+        for node in bad:
+            damage(node)
+        for node in cluster.nodes:
+            node.start(same_port=True, wait=False)
+        if damage is hide_the_policy:
+            assert "The minority answers no clients" in wait_for_finding(bad[0], "state-differs")["text"]
+            assert guarded.answer(good, guarded.root) == "503" and not any(map(verdict, cluster.nodes))
+            assert results(good)[number] == ("passed", "differs")
+            assert good.stop() == 0
+            good.start(same_port=True, wait=False)
+            assert wait_for(lambda: guarded.answer(good, guarded.root).replace("down", ""), START_SECONDS, "an answer") == "503"
+            wait_for(lambda: "serves no clients until" in verify(good, "--repair-from", number).stdout, START_SECONDS, "the plan", every=0.3)
+            assert verify(good, "--repair-from", number, "--accept-data-loss").returncode == 0
+        for node in bad:
+            wait_until_repaired(node)
+        cluster.wait_until_healthy()
+        for node in cluster.nodes:
+            guarded.check(node)
+        assert not verdict(good) and verify(good).returncode == 0
+    finally:
+        cluster.end()
