@@ -26,6 +26,7 @@ from .nemesis import Abilities, ClockLeap
 from .network import LoopbackNetwork, NamespaceNetwork, Network, namespaces_work
 from .program import Program, executable, unpacked
 from .schedule import EVERY, OF_REGIONS, WITH_REGIONS, Schedule, chosen
+from .state_faults import HangState
 from .system import HarnessError
 
 WORKERS, THREADS = 2, 8
@@ -133,7 +134,7 @@ class ChaosRun:
         abilities = Abilities(
             fill_disk=fill, slow_disk=slow, move_clock="" if clock.LIBRARY else "libfaketime is not installed",
             lose_packets="" if network.has_packets else "no packets in proxies", change_release="" if self._options.previous else "no --previous",
-            pair_regions="" if regions > 1 else "no --regions 2")
+            pair_regions="" if regions > 1 else "no --regions 2", hang_state="" if shutil.which("gcc") else "gcc is not installed")
         return Place(folder, tag, network, abilities, images=not fill)
 
     def _start(self, place: Place, stack: ExitStack) -> list[Cluster]:
@@ -150,6 +151,7 @@ class ChaosRun:
             cluster = Cluster(
                 folder, place.tag, program, place.network, stack, images=place.images, throttles=not place.abilities.slow_disk, previous=previous,
                 region=region, options=["--audit", "false"] if options.is_trail_off else [])
+            cluster.can_hang_states = HangState.name in options.nemeses and not place.abilities.hang_state
             cluster.start(options.nodes, self._say)
             clusters.append(cluster)
         if len(clusters) > 1:

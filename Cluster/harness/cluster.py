@@ -49,8 +49,12 @@ class Cluster(NodeGroup[Node]):
         self.nodes: dict[int, Node] = {}
         # By slot of a node that is gone: its answers before this time, in monotonic nanoseconds, must be on record all the same.
         self.recorded_until: dict[int, int] = {}
+        # The slots of the nodes whose state a fault has damaged.
+        self.damaged: set[int] = set()
         self.clients_file = folder / "clients.json"
         self.unexpected_ends: list[str] = []
+        # Whether nodes that are made from now on can have their state hang.
+        self.can_hang_states = False
         self._folder = folder
         self._tag = tag
         self._stack = stack
@@ -76,6 +80,7 @@ class Cluster(NodeGroup[Node]):
         # The first node must not make a cluster that the release before does not know.
         program = self.previous if self.previous and slot % 2 else self.program
         node = Node(slot, folder, program, self.network, addresses, disk, Clock(folder / "clock", is_true=self._true_clocks), self._options)
+        node.hang_trigger = folder / "hang" if self.can_hang_states else None
         self._stack.callback(node.kill)
         return node
 

@@ -188,8 +188,20 @@ class Finale:
             wait_for(same, STATE_SECONDS, "every node to have applied the same")
         except NotInTime as late:
             self.findings.append(str(late))
-        self.findings += differing
+        self.findings += differing + false_alarms(cluster)
         return common
+
+
+def false_alarms(cluster: Cluster) -> list[str]:
+    """Nodes that have taken a sound state for damaged, or for different from another."""
+    alarms = []
+    for node in cluster.nodes.values():
+        log = node.log.read_text(errors="replace")
+        if "the state is damaged" in log and node.slot not in cluster.damaged:
+            alarms.append(f"{node} has taken its sound state for damaged")
+        if "the state differs from that of another node" in log and not cluster.damaged:
+            alarms.append(f"{node} has taken its state for different from another node's")
+    return alarms
 
 
 def differing_hashes(status: Status) -> list[str]:

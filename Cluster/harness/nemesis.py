@@ -23,6 +23,7 @@ class Abilities:
     lose_packets: str = ""
     change_release: str = ""
     pair_regions: str = ""
+    hang_state: str = ""
 
 
 class Fault:

@@ -11,6 +11,7 @@ from .disk import RESERVE_BYTES, Disk
 from .network import Addresses, Network
 from .process import START_SECONDS, NodeProcess
 from .program import Program
+from .syncs import failing_syncs
 from .system import die_with_parent
 
 HEALTH_SECONDS = 2
@@ -33,6 +34,8 @@ class Node(NodeProcess):
         self.is_wanted = False
         # Another one from the next start on, if it is changed.
         self.program = program
+        # While this file exists, syncs of the state hang. None if the node is started without the means for that.
+        self.hang_trigger: Path | None = None
         self._network = network
         self._options = options
 
@@ -50,6 +53,9 @@ class Node(NodeProcess):
         if join:
             arguments += ["--join", ",".join(join)]
         environment = dict(self.clock.environment())
+        if self.hang_trigger:
+            hanging = failing_syncs("state/data.mdb", self.hang_trigger, seconds=3600)
+            environment |= hanging | {"LD_PRELOAD": f"{hanging['LD_PRELOAD']} {environment.get('LD_PRELOAD', '')}".strip()}
         if token:
             environment["CONCLAVE_JOIN_TOKEN"] = token
         self.spawn([*self._network.prefix(self.slot), str(self.program.path), *arguments], environment, preexec_fn=die_with_parent)

@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import Callable, Optional, Sequence, Type
 
-from . import nemesis, operators, partitions, regions, takeover
+from . import nemesis, operators, partitions, regions, state_faults, takeover
 from .cluster import Cluster
 from .nemesis import Abilities, Fault
 from .partitions import NetworkFault
@@ -17,7 +17,7 @@ EVERY: tuple[Type[Fault], ...] = (
     nemesis.Kill, nemesis.Pause, nemesis.FullDisk, nemesis.SlowDisk, nemesis.ClockJump, nemesis.ClockLeap,
     partitions.Partition, partitions.IsolatedLeader, partitions.OneWay, partitions.Bridge, partitions.Ring, partitions.Loss, partitions.CutClients,
     operators.Transfer, operators.RollingRestart, operators.ChangeRelease, operators.CatchUpKill, operators.Membership, operators.RotateKeys,
-    operators.Destroy,
+    operators.Destroy, state_faults.DamageState, state_faults.HangState,
 )
 # Those of two regions, and the usual ones of their nodes. Addresses stay: a pair learns new ones from its operators only.
 OF_REGIONS: tuple[Type[Fault], ...] = (
