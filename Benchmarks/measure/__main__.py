@@ -16,7 +16,7 @@ from support.node import REPOSITORY, executable
 
 from . import (
     access, audit, copies, failover, fleet_rows, growth, idle, instructions, joining, kms, parameters, regions, rekeying, releases, single, sizes,
-    versions,
+    verification, versions,
 )
 from .clusters import Conclave
 from .fleet import SECRETS
@@ -29,7 +29,7 @@ EVENTS = ("handover", "kill", "versions", "growth", "idle", "join")
 
 def arguments() -> argparse.Namespace:
     """`./Benchmarks/run --help` says what they mean."""
-    names = [*(row.name for row in fleet_rows.ROWS), "million", *EVENTS, "rekey", *SINGLE_ROWS]
+    names = [*(row.name for row in fleet_rows.ROWS), "million", "verify", *EVENTS, "rekey", *SINGLE_ROWS]
     parser = argparse.ArgumentParser(prog="./Benchmarks/run")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--fleet", action="store_true")
@@ -111,6 +111,8 @@ def measure_cluster(table: Table, place: Path, options: argparse.Namespace) -> N
     if "million" in (options.only or []):
         counts = options.sizes or [1_000, 1_000_000]
         fleet_rows.measure_many(table, place / "many", counts[0], counts[-1], rounds=rounds, seconds=seconds)
+    if "verify" in (options.only or []):
+        verification.measure_verification(table, place, options.sizes or [100_000, 1_000_000])
     if wanted("rekey") and not options.quick:
         rekeying.measure_rekeying(table, place, sizes_of(options)[-1], options.event_loops)
     if not any(map(wanted, EVENTS)):

@@ -1,0 +1,88 @@
+"""What it takes to verify, repair and compact a large state."""
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from harness.program import read_status
+from harness.state_file import PAGE_BYTES
+from support.cluster import Cluster
+from support.node import REPOSITORY, Node, executable
+from support.operator import conclave
+from support.release import LEVEL
+from support.waiting import wait_for
+
+from .load import create_secrets, without_trail
+from .table import Table, say
+
+MEMORY_MIB = 200
+TIMES_SHA256SUM = 3
+SECONDS_MAX = 600
+
+
+def until(is_done: Callable[[], object], nodes: list[Node]) -> tuple[float, float]:
+    """The seconds until then, and the most MiB that one of the nodes has had besides the page cache."""
+    began, memory = time.monotonic(), 0
+    while not is_done():
+        assert time.monotonic() - began < SECONDS_MAX and all(node.is_running for node in nodes), nodes[-1].log_tail()
+        memory = max(memory, *(node.memory() for node in nodes))
+        time.sleep(0.005)
+    return time.monotonic() - began, memory / 2**20
+
+
+def start(node: Node, *others: Node) -> tuple[float, float]:
+    node.start(same_port=True, wait=False)
+    return until((node.data / "address").exists, [*others, node])
+
+
+def measure_verification(table: Table, place: Path, sizes: list[int]) -> None:
+    """The last release stores the secrets, so that the first start after an upgrade is measured too."""
+    old = subprocess.run([REPOSITORY / "Cluster/previous", "--last", "--build"], capture_output=True, text=True, check=True).stdout.strip()
+    for size in sizes:
+        what, cluster = f"{size:,} secrets", Cluster(place / f"verification-{size}", binary=old, options=without_trail())
+        say(f"verification of {what}")
+        try:
+            source = cluster.start(1).nodes[0]
+            create_secrets(source, range(size))
+            assert source.stop() == 0
+            source.binary = cluster.binary = executable()
+            seconds, memory = start(source)
+            table.add(f"{what}: first start after an upgrade, s", f"{seconds:.1f}")
+            table.add("… memory, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)
+            wait_for(lambda node=source: read_status(node.data)["level"] == LEVEL, SECONDS_MAX, "the upgrade to finish")
+            measure_start(table, source, what)
+            measure_repair(table, cluster, what)
+        finally:
+            cluster.end()
+        shutil.rmtree(cluster.directory)
+
+
+def measure_start(table: Table, node: Node, what: str) -> None:
+    file = node.data / "state" / "data.mdb"
+    assert node.stop() == 0
+    began = time.monotonic()
+    subprocess.run(["sha256sum", file], check=True, capture_output=True)
+    hashing = time.monotonic() - began
+    seconds, memory = start(node)
+    table.add(
+        f"{what}, {file.stat().st_size >> 20} MiB: start with verification, s; peer sha256sum", f"{seconds:.2f}", f"{hashing:.2f}",
+        f"{seconds / hashing:.2f}", f"≤ {TIMES_SHA256SUM}", seconds <= TIMES_SHA256SUM * hashing)
+    table.add("… memory, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)
+    began = time.monotonic()
+    report = json.loads(conclave("operator", "compact", "--data-dir", node.data, "--format", "json").stdout)
+    table.add(f"… compaction to {report['bytes_after'] >> 20} MiB, s", f"{time.monotonic() - began:.1f}")
+
+
+def measure_repair(table: Table, cluster: Cluster, what: str) -> None:
+    source, node = cluster.nodes[0], cluster.join()
+    cluster.wait_until_healthy(SECONDS_MAX)
+    assert node.stop() == 0
+    with (node.data / "state" / "data.mdb").open("r+b") as file:
+        file.write(bytes(PAGE_BYTES))
+    seconds, memory = start(node, source)
+    table.add(f"{what}: start with a repair, s", f"{seconds:.1f}")
+    table.add("… memory of either node, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)
