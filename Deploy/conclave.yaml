@@ -29,6 +29,13 @@ data-dir: /var/lib/conclave
 #s3-ca-file: /etc/conclave/s3-ca.pem
 #s3-region: us-east-1
 
+# Where requests name the bucket: path, or virtual for the host name. Without it: virtual at AWS, and path at other stores.
+#s3-addressing-style: path
+
+# If the bucket's policy requires encryption: AES256, aws:kms or aws:kms:dsse. A key implies aws:kms.
+#s3-server-side-encryption: aws:kms
+#s3-kms-key-id: alias/conclave-backups
+
 # An access key in AWS's format, as the profile [default]. Only the service and root may read the file.
 #s3-credentials-file: /etc/conclave/s3-credentials
 

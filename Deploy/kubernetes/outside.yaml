@@ -14,7 +14,7 @@ spec:
     - from:
         - ipBlock: {cidr: 198.51.100.0/24}
       ports:
-        - port: nodes
+        - port: 8444
   egress:
     # The nodes of other regions.
     - to:

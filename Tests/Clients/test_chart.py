@@ -3,8 +3,10 @@ from __future__ import annotations
 
 import functools
 import json
+import shutil
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 
 import kubernetes_validate
 import pytest
@@ -56,13 +58,13 @@ VALUES: dict = {
 CUSTOM = {"Certificate", "TLSRoute", "ServiceMonitor", "PrometheusRule"}
 
 
-def helm(values: dict, release: str = "conclave") -> subprocess.CompletedProcess:
-    command = [conda(HELM) / "bin/helm", "template", release, CHART, "--namespace=conclave", "--values=-"]
+def helm(values: dict, release: str = "conclave", chart: Path = CHART) -> subprocess.CompletedProcess:
+    command = [conda(HELM) / "bin/helm", "template", release, chart, "--namespace=conclave", "--values=-"]
     return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, env={"KUBECONFIG": "/dev/null"})
 
 
-def render(values: dict, release: str = "conclave") -> list:
-    done = helm(values, release)
+def render(values: dict, release: str = "conclave", chart: Path = CHART) -> list:
+    done = helm(values, release, chart)
     assert done.returncode == 0, done.stderr
     return [resource for resource in yaml.load_all(done.stdout, getattr(yaml, "CSafeLoader", yaml.SafeLoader)) if resource]
 
@@ -187,9 +189,58 @@ def test_each_feature_opens_its_egress() -> None:
     def ports(name: str) -> dict:
         return {port["port"]: rule.get("to") for rule in one(rendered(name), "NetworkPolicy", "conclave")["spec"]["egress"] for port in rule["ports"]}
 
-    assert set(ports("default")) == {"nodes", 53, 443, 6443}
+    assert set(ports("default")) == {8444, 53, 5353, 443, 6443}
     more = {port: peers for port, peers in ports("all").items() if port not in ports("default")}
     assert more == {4599: None, 9443: None, 9444: None, 8333: PEERS, 8334: PEERS, 6514: None}
+
+
+def test_network_policies_have_numeric_ports_and_allow_openshifts_dns() -> None:
+    """OVN-Kubernetes takes a named port for all ports."""
+    def ports(policy: dict, direction: str) -> set:
+        return {(port["port"], port.get("protocol", "TCP")) for rule in policy["spec"].get(direction, []) for port in rule.get("ports", [])}
+
+    plain = [resource for file in (REPOSITORY / "Deploy/kubernetes").glob("*.yaml") for resource in yaml.safe_load_all(file.read_text())]
+    for resources in (rendered("all"), plain):
+        policies = [resource for resource in resources if resource["kind"] == "NetworkPolicy"]
+        assert all(isinstance(port, int) for policy in policies for port, _ in ports(policy, "ingress") | ports(policy, "egress"))
+        policy, node = one(policies, "NetworkPolicy", "conclave"), pod(one(resources, "StatefulSet"))["containers"][0]
+        assert ports(policy, "ingress") == {(port["containerPort"], "TCP") for port in node["ports"]}
+        assert ports(policy, "egress") >= {(5353, "UDP"), (5353, "TCP")}
+
+
+def test_openshift_may_assign_the_user_and_groups() -> None:
+    ids = ("runAsUser", "runAsGroup", "fsGroup")
+    resources = render({"podSecurityContext": dict.fromkeys(ids)})
+    assert not [name for name in ids if f'"{name}"' in json.dumps(resources)]
+    assert all(pod(one(resources, kind))["securityContext"]["runAsNonRoot"] for kind in ("StatefulSet", "Job", "Pod"))
+
+
+def test_env_replaces_the_charts_variables() -> None:
+    """Server-side apply refuses a name that occurs twice, and Kubernetes expands only the variables that come earlier."""
+    given = [
+        {"name": "CONCLAVE_OPS_LISTEN", "value": "[::]:9100"}, {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
+        {"name": "CONCLAVE_LISTEN", "value": "[$(POD_IP)]:8443"}, {"name": "ADMIN_ACCESS_KEY_ID", "value": "0123"},
+        {"name": "POD_NAME", "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.name"}}},
+    ]
+    replaced, default = (containers(one(resources, "StatefulSet")) for resources in (render({"env": given}), rendered("default")))
+    for container, original in zip(replaced, default):
+        kept = [variable for variable in original["env"] if variable["name"] not in variables({"env": given})]
+        assert sorted(container["env"], key=lambda variable: variable["name"]) == sorted(kept + given, key=lambda variable: variable["name"])
+        for names in (list(variables(container)), list(variables(original))):
+            assert names.index("POD_NAME") < names.index("CONCLAVE_PEER_ADVERTISE")
+        assert list(variables(container)).index("POD_IP") < list(variables(container)).index("CONCLAVE_LISTEN")
+
+
+def test_env_may_be_null() -> None:
+    assert one(render({"env": None}), "StatefulSet") == one(rendered("default"), "StatefulSet")
+
+
+def test_a_parent_chart_may_switch_the_chart_on_and_off(tmp_path: Path) -> None:
+    shutil.copytree(CHART, tmp_path / "charts/conclave")
+    dependency = {"name": "conclave", "version": "*", "condition": "conclave.enabled"}
+    (tmp_path / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]}))
+    assert one(render({"conclave": {"enabled": True}}, chart=tmp_path), "StatefulSet") == one(rendered("default"), "StatefulSet")
+    assert render({"conclave": {"enabled": False}}, chart=tmp_path) == []
 
 
 def test_text_stays_text() -> None:

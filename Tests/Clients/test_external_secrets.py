@@ -175,6 +175,18 @@ def test_an_external_secret_reads_versions_and_tags(store: Store) -> None:
     assert store.client().describe_secret(SecretId=name)["Tags"] == listed({"team": "shop"})
 
 
+def test_a_parameter_store_needs_the_rights_that_the_page_links_to(store: Store) -> None:
+    name, value = new_name("/prod/app/"), new_value()
+    store.node.client(service="ssm").put_parameter(Name=name, Value=value, Type="SecureString")
+    ssm = as_somebody(store.node, store.session(), service="ssm")
+    with pytest.raises(ssm.exceptions.ClientError, match="AccessDenied"):
+        ssm.get_parameter(Name=name, WithDecryption=True)
+    statement = json.loads(blocks("docs/use/parameters.md", "Rights")[0])
+    store.iam.put_role_policy(RoleName="app", PolicyName="parameters", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    assert ssm.get_parameter(Name=name, WithDecryption=True)["Parameter"]["Value"] == value
+    assert [found["Value"] for found in ssm.get_parameters_by_path(Path="/prod/app", Recursive=True, WithDecryption=True)["Parameters"]] == [value]
+
+
 def test_only_a_secret_that_is_gone_counts_as_absent(store: Store) -> None:
     """For ResourceNotFoundException, the operator may delete the Secret in Kubernetes."""
     admin, name, foreign = store.node.client(), new_name("prod/"), new_name("other/")

@@ -171,7 +171,7 @@ runner:
 
 clusterDomain: cluster.local
 
-# The nodes' pods. `env` takes any setting of `conclave serve`, such as CONCLAVE_LOG_LEVEL.
+# The nodes' pods. `env` takes any setting of `conclave serve`, such as CONCLAVE_LOG_LEVEL, and replaces the chart's own value.
 env: []
 volumes: []
 volumeMounts: []

@@ -194,6 +194,7 @@ class Kubernetes:
             "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--bind-address={ADDRESS}", f"--advertise-address={ADDRESS}",
             f"--tls-cert-file={folder}/server.pem", f"--tls-private-key-file={folder}/server.key",
             f"--token-auth-file={folder}/tokens.csv", "--authorization-mode=RBAC", f"--service-cluster-ip-range={SERVICES}",
+            "--api-audiences=https://kubernetes.default.svc.cluster.local,k3s",  # Two, as on k3s, RKE2 and AKS.
             "--service-account-issuer=https://kubernetes.default.svc.cluster.local", f"--service-account-key-file={folder}/accounts.key",
             f"--service-account-signing-key-file={folder}/accounts.key", "--kubelet-preferred-address-types=InternalIP")
         self._wait("kubectl get --raw /readyz", "the API server")

@@ -1,5 +1,5 @@
 {{/* The variables of all containers in a node's pod. None depends on the number of nodes, so growing and shrinking restart no node. */}}
-{{- define "conclave.nodeEnv" -}}
+{{- define "conclave.ownNodeEnv" -}}
 {{- $name := .Release.Name -}}
 - name: POD_NAME
   valueFrom:
@@ -43,9 +43,25 @@
 - {name: CONCLAVE_S3_WEB_IDENTITY_TOKEN_FILE, value: /run/conclave/s3/token}
 {{- end }}
 {{- end }}
-{{- with .Values.env }}
-{{ toYaml . }}
 {{- end }}
+
+{{/* A variable in `env` replaces the chart's own, since server-side apply refuses a name that occurs twice. */}}
+{{- define "conclave.nodeEnv" -}}
+{{- $names := include "conclave.envNames" . | fromYamlArray -}}
+{{- $env := list -}}
+{{- range include "conclave.ownNodeEnv" . | fromYamlArray }}
+{{- if not (has .name $names) }}{{ $env = append $env . }}{{ end }}
+{{- end }}
+{{- /* POD_NAME stays first, since Kubernetes expands $(POD_NAME) only after its definition. */}}
+{{- range .Values.env }}
+{{- if eq .name "POD_NAME" }}{{ $env = prepend $env . }}{{ else }}{{ $env = append $env . }}{{ end }}
+{{- end -}}
+{{ toYaml $env }}
+{{- end }}
+
+{{/* The names of the variables in `env`, as a list. */}}
+{{- define "conclave.envNames" -}}
+[{{ range .Values.env }}{{ toJson .name }},{{ end }}]
 {{- end }}
 
 {{/* The volumes that a node reads, each at /run/conclave/NAME. */}}

@@ -17,9 +17,10 @@ spec:
   podSelector:
     matchLabels: {{- include "conclave.selector" . | nindent 6 }}
   policyTypes: [Ingress, Egress]
+  # Ports are numbers, since OVN-Kubernetes takes a named port for all ports.
   ingress:
     - ports:
-        - port: api
+        - port: 8443
       {{- with $policy.clients }}
       from:
         {{- toYaml . | nindent 8 }}
@@ -33,13 +34,13 @@ spec:
         {{- end }}
       {{- end }}
     - ports:
-        - port: nodes
+        - port: 8444
       from:
         - podSelector:
             matchLabels: {{- include "conclave.selector" . | nindent 14 }}
     # Metrics have neither TLS nor signatures.
     - ports:
-        - port: ops
+        - port: 9100
       {{- with $policy.metrics }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -48,13 +49,16 @@ spec:
     {{- end }}
   egress:
     - ports:
-        - port: nodes
+        - port: 8444
       to:
         - podSelector:
             matchLabels: {{- include "conclave.selector" . | nindent 14 }}
     - ports:
         - {port: 53, protocol: UDP}
         - {port: 53, protocol: TCP}
+        # OpenShift's DNS pods
+        - {port: 5353, protocol: UDP}
+        - {port: 5353, protocol: TCP}
     # Kubernetes' API server
     {{- include "conclave.egress" (dict "ports" $policy.apiServerPorts "peers" $policy.egress.apiServer) | nindent 4 }}
     {{- with $v.seal.kms.endpoint }}

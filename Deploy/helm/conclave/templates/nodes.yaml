@@ -75,9 +75,11 @@ spec:
           {{- include "conclave.nodeContainer" . | nindent 10 }}
             {{- if not .Values.restore.from }}
             {{- range $variable, $key := dict "ADMIN_ACCESS_KEY_ID" "AWS_ACCESS_KEY_ID" "CONCLAVE_SECRET_ACCESS_KEY" "AWS_SECRET_ACCESS_KEY" }}
+            {{- if not (include "conclave.envNames" $ | fromYamlArray | has $variable) }}
             - name: {{ $variable }}
               valueFrom:
                 secretKeyRef: {name: {{ $name }}-admin, key: {{ $key }}, optional: true}
+            {{- end }}
             {{- end }}
             {{- end }}
       containers:

@@ -42,10 +42,11 @@ struct KubernetesClient: Sendable {
 
     /// The URL by which Kubernetes calls itself in the tokens of service accounts.
     func issuer() throws -> String {
-        let text = try token()
-        do { return try WebIdentityToken(text, now: WallClock.seconds).issuer } catch {
-            throw ClientFailure("the tokens of this Kubernetes cannot serve as web identities: \(error.message)")
+        // The pod's own token may have several audiences, as on k3s and AKS, so it is not read as a web identity.
+        guard let issuer = WebIdentityToken.issuer(of: try token()), issuer.hasPrefix("https://") else {
+            throw ClientFailure("the tokens of this Kubernetes cannot serve as web identities: their issuer is not an https URL")
         }
+        return issuer
     }
 
     private func path(_ kind: Kind) -> String {
