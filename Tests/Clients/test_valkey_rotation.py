@@ -239,6 +239,27 @@ def test_every_node_of_a_cluster_must_be_named(servers: Servers) -> None:
     assert one.accepts(new) and other.accepts(new)
 
 
+@LONG
+def test_the_entry_of_a_replaced_cluster_node_does_not_stop_a_rotation(servers: Servers) -> None:
+    one, other = (servers.start("cluster-enabled yes", tls=False) for _ in range(2))
+
+    def meet() -> None:
+        one.run("CLUSTER", "MEET", "127.0.0.1", other.port, other.bus)
+        ids = [each.run("CLUSTER", "MYID") for each in (one, other)]
+        wait_for(lambda: all(node in each.run("CLUSTER", "NODES") for each in (one, other) for node in ids), 60, "the nodes to meet")
+
+    meet()
+    other.stop()
+    (other.folder / "nodes.conf").unlink()
+    other.start()
+    wait_for(lambda: "noaddr" in one.run("CLUSTER", "NODES"), 60, "the old entry to lose its address")
+    meet()
+    login = other.add(one.new_user())
+    assert f"the cluster has the node {other.address}" in refusal(one, login, one.administrator)
+    new = rotate(one, login, one.administrator.but(servers=other.address))
+    assert one.accepts(new) and other.accepts(new) and "noaddr" in one.run("CLUSTER", "NODES")
+
+
 def test_the_user_of_replication_or_of_a_sentinel_is_not_rotated(servers: Servers) -> None:
     server = servers.start(tls=False)
     login = server.new_user("&*", "+@all")

@@ -126,6 +126,8 @@ struct ValkeyServer {
             for line in (try server.connection.run("CLUSTER", "NODES").text ?? "").split(separator: "\n") {
                 let fields = line.split(separator: " ")
                 guard fields.count > 2 else { throw Failure(.rights, "\(server.name) does not show the nodes of its cluster") }
+                // The entry of a node that was replaced. No client can reach it.
+                guard !fields[2].split(separator: ",").contains("noaddr") else { continue }
                 nodes.append((fields[0], fields[1].prefix { $0 != "@" }, fields[2].contains("myself")))
             }
         }
