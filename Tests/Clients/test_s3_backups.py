@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Callable
+from typing import Any, Callable
 
 import pytest
 
@@ -18,6 +18,7 @@ from s3_saver import KEPT, PREFIX, Saver, snapshot
 from support.audit import records
 from support.cluster import Cluster
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
+from support.hosts import can_change_hosts, with_hosts
 from support.marks import IS_LONG, LONG
 from support.node import MARKER, Node, new_token, new_value
 from support.operator import conclave, refusal
@@ -147,12 +148,89 @@ def test_a_web_identity_is_enough(make_node: Callable[..., Node], store: Store, 
     wait_for(lambda: "proved_at" in schedule(node), 30, "a snapshot and its drill", every=0.2)
     node.stop()
     calls = [request for request in gate.seen if request.operation != "STS"]
+    assert all(request.headers.get("user-agent") for request in gate.seen), "some firewalls refuse requests without one"
     assert all("x-amz-security-token" in request.headers for request in calls) and len(gate.seen) - len(calls) <= 3 < len(calls)
 
     listing = ["list", f"s3://{bucket}", *gate.place, "--s3-role-arn", ROLE, "--s3-web-identity-token-file", token]
     assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket)
     gate.weather = on("STS", lambda _: error(400, "InvalidIdentityToken"))
     assert f"STS at {gate.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
+
+
+# ---------------------------------------------------------------- stores with special requirements
+
+ENCRYPTION, KMS_KEY = "x-amz-server-side-encryption", "arn:aws:kms:us-east-1:123456789012:alias/backups"
+
+
+def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], **start: Any) -> None:
+    """Runs the node until it has saved and drilled a snapshot, and archived its records."""
+    node.start(options=["--snapshot-url", f"s3://{bucket}/snapshots", "--audit-archive-url", f"s3://{bucket}/trail", *options], **start)
+    schedule(node, "--every", "1d")
+    outcomes = ("restored the newest snapshot as a test", '"level":"error"')
+    wait_for(lambda: any(words in node.log.read_text() for words in outcomes), 30, "a snapshot and its drill")
+    assert "proved_at" in wait_for(lambda: (status := schedule(node)).keys() & {"proved_at", "save_failure"} and status, 30, "the result")
+    node.stop()
+    assert len(store.keys(bucket, "snapshots/")) == 1 and store.keys(bucket, "trail/")
+
+
+@pytest.mark.parametrize("options, required", [
+    pytest.param(["--s3-kms-key-id", KMS_KEY], {ENCRYPTION: "aws:kms", f"{ENCRYPTION}-aws-kms-key-id": KMS_KEY}, id="key"),
+    pytest.param(["--s3-server-side-encryption", "AES256"], {ENCRYPTION: "AES256"}, id="AES256", marks=LONG),
+    pytest.param(
+        ["--s3-server-side-encryption", "aws:kms:dsse", "--s3-kms-key-id", KMS_KEY],
+        {ENCRYPTION: "aws:kms:dsse", f"{ENCRYPTION}-aws-kms-key-id": KMS_KEY}, id="dsse", marks=LONG),
+])
+def test_only_requests_that_create_an_object_ask_for_encryption(
+    make_node: Callable[..., Node], store: Store, gate: Gate, options: list[str], required: dict
+) -> None:
+    gate.weather = lambda request: request.forward_to(request.target)
+    save_and_archive(make_node(), store, store.new_bucket(), [*gate.flags, *options])
+    for request in gate.seen:
+        sent = {name: value for name, value in request.headers.items() if name.startswith(ENCRYPTION)}
+        assert sent == (required if request.operation in ("CreateMultipartUpload", "PutObject") else {}), request.operation
+        assert all(name in request.headers["authorization"] for name in sent), "S3 refuses unsigned x-amz- headers"
+
+
+@LONG
+def test_an_endpoint_with_a_path(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
+    bucket, path = store.new_bucket(), "/storage/v1/s3"
+    gate.weather = lambda request: request.forward_to(request.target.removeprefix(path))
+    save_and_archive(make_node(), store, bucket, ["--s3-endpoint-url", f"{gate.url}{path}/", *gate.flags[2:]])
+    assert all(request.target.startswith(f"{path}/{bucket}") for request in gate.seen)
+
+
+@LONG
+@pytest.mark.parametrize("path", ["", "/s3"], ids=["without a path", "with a path"])
+def test_virtual_addressing_names_the_bucket_in_the_host(
+    make_node: Callable[..., Node], store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest, path: str
+) -> None:
+    if not can_change_hosts():
+        pytest.skip("names for one process need root")
+    bucket, hosts = store.new_bucket(), tmp_path / "hosts"
+    hosts.write_text(f"127.0.0.1 localhost {bucket}.localhost\n")
+    monkeypatch.setattr(store, "certificate", store.authority.issue("virtual", hosts=f"DNS:{bucket}.localhost"))
+    gate = Gate(store)
+    request.addfinalizer(gate.end)
+    gate.weather = lambda sent: sent.forward_to(f"/{bucket}" + sent.target.removeprefix(path).replace("/?", "?"))
+    endpoint = f"localhost:{gate.server_address[1]}"
+    options = ["--s3-endpoint-url", f"https://{endpoint}{path}", *gate.flags[2:], "--s3-addressing-style", "virtual"]
+    save_and_archive(make_node(), store, bucket, options, through=with_hosts(hosts))
+    assert all(sent.headers["host"] == f"{bucket}.{endpoint}" and sent.target.startswith(path) and bucket not in sent.target for sent in gate.seen)
+
+
+def test_a_refusal_names_the_setting_that_the_store_requires(gate: Gate) -> None:
+    denial = (
+        f"User: {ROLE}/{'session' * 9} is not authorized to perform: s3:PutObject on resource: arn:aws:s3:::bucket/{'folder/' * 12} "
+        "with an explicit deny in a resource-based policy")
+    for code, message, advice in [
+        ("AccessDenied", denial, "set s3-server-side-encryption or s3-kms-key-id"),
+        ("SecondLevelDomainForbidden", "Please use virtual hosted style to access", "set s3-addressing-style to virtual"),
+        ("PathStyleDomainForbidden", "The bucket must be addressed using COS virtual-styled domain", "set s3-addressing-style to virtual"),
+    ]:
+        reply = Reply(403, {}, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode())
+        gate.weather = lambda _, reply=reply: reply
+        said = refusal(conclave("operator", "snapshot", "list", "s3://bucket", *gate.flags))
+        assert message in said and advice in said
 
 
 # ---------------------------------------------------------------- bad weather
@@ -220,6 +298,36 @@ def test_hiccups_are_retried(saver: Saver) -> None:
         return None
 
     assert saver.save(hiccup) == saver.listed()[-1] and len(met) == 2
+
+
+@LONG
+@pytest.mark.parametrize("reply", [error(200, "ServiceUnavailable"), Reply(200, {}, b" \n  ")], ids=["ServiceUnavailable", "only blanks"])
+def test_a_completion_that_fails_after_status_200_is_retried(saver: Saver, reply: Reply) -> None:
+    replies = [reply]
+    new = saver.save(on("CompleteMultipartUpload", lambda request: replies.pop() if replies else request.forward()))
+    assert new == saver.listed()[-1] and not replies
+
+
+@pytest.mark.parametrize("status, code", [
+    (400, "KMS.DisabledException"), pytest.param(403, "InvalidObjectState", marks=LONG), pytest.param(403, "AccessDenied", marks=LONG),
+])
+def test_an_unreadable_snapshot_does_not_stop_later_ones(saver: Saver, status: int, code: str) -> None:
+    last, logged = saver.names()[-1], len(saver.node.log.read_text())
+    new = saver.save(on("GetObject", lambda request: error(status, code) if last in request.target else request.forward()))
+    assert saver.names() == [last, new]
+    warnings = [line for line in saver.node.log.read_text()[logged:].splitlines() if '"level":"warning"' in line and code in line]
+    assert bool(warnings) == (code != "InvalidObjectState"), "an archived snapshot is in order, and an unreadable one is not"
+
+
+@LONG
+def test_a_snapshot_that_cannot_be_deleted_does_not_keep_the_other_old_ones(saver: Saver) -> None:
+    locked = saver.names()[0]
+    weather = on("DeleteObject", lambda request: error(403, "AccessDenied") if locked in request.target else request.forward())
+    new = [saver.save(weather) for _ in range(KEPT + 1)]
+    assert saver.names() == [locked, *new[-KEPT:]]
+    assert locked in wait_for_finding(saver.node, "backup-not-pruned")["text"]
+    saver.save()
+    assert len(saver.names()) == KEPT
 
 
 @LONG
@@ -340,6 +448,12 @@ def test_a_check_names_settings_that_cannot_work(gate: Gate, tmp_path: Path) -> 
         ([*url, "--s3-endpoint-url", gate.url.replace("https", "http")], "needs https"),
         ([*url, *gate.place, "--s3-credentials-file", tmp_path / "missing"], "No such file"),
         (["--audit-archive-url", "s3://bucket", *gate.place, "--s3-web-identity-token-file", tmp_path / "token"], "give s3-role-arn"),
+        ([*url, *gate.flags, "--s3-addressing-style", "auto"], "neither path nor virtual"),
+        ([*url, "--s3-endpoint-url", "https://127.0.0.1:9", *gate.flags[2:], "--s3-addressing-style", "virtual"], "needs a DNS name"),
+        ([*url, *gate.flags, "--s3-server-side-encryption", "aes256"], "not one of AES256, aws:kms and aws:kms:dsse"),
+        ([*url, *gate.flags, "--s3-kms-key-id", "key\rx-other:1"], "not the id or ARN of a key"),
+        ([*url, *gate.flags, "--s3-server-side-encryption", "AES256", "--s3-kms-key-id", KMS_KEY], "does not go with"),
+        *(([*url, "--s3-endpoint-url", gate.url + path], "is not an address like") for path in ("/a/../b", "/s3?a=b", "/a b", "/a%2Fb")),
     ]:
         assert reason in refusal(conclave("check", "--data-dir", tmp_path, *options)), options
 
@@ -373,6 +487,29 @@ def test_the_archive_gets_every_record_also_those_of_an_outage_and_of_the_last_m
     assert [event["conclave"]["record"] for event in events] == list(range(1, len(events) + 1))
     assert store.keys(bucket)[0].startswith(f"trail/{node.region}/{events[0]['eventTime'][:10].replace('-', '/')}/node-1-0000000000000001-")
     assert MARKER not in json.dumps(events)
+
+
+@LONG
+def test_a_write_once_archive_goes_on_after_a_lost_answer(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
+    bucket, stored = store.new_bucket(), set()
+
+    def write_once(request: Request) -> Reply | None:
+        if request.target in stored:
+            return error(403, "AccessDenied")
+        stored.add(request.target)
+        reply = request.forward()
+        return reply if len(stored) > 1 else None
+
+    gate.weather = on("PutObject", write_once)
+    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}", *gate.flags])
+    wait_for(lambda: len(stored) > 1 or "cannot be forwarded" in node.log.read_text(), 30, "the retry")
+    assert "cannot be forwarded" not in node.log.read_text()
+    node.stop()
+    [retry] = [key for key in store.keys(bucket) if "-retry-" in key]
+    assert store.read(bucket, retry) == store.read(bucket, retry.partition("-retry-")[0] + ".jsonl.gz")
+    events = archived(store, bucket)
+    assert "StopLogging" in [event["eventName"] for event in events]
+    assert {event["conclave"]["record"] for event in events} == set(range(1, events[-1]["conclave"]["record"] + 1))
 
 
 @LONG

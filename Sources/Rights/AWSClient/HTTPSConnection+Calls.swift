@@ -55,6 +55,8 @@ extension HTTPSConnection {
             headers += signer.sign(
                 method: method.rawValue, path: path, query: query, headers: headers, body: body.readableBytesSpan, now: WallClock.milliseconds)
         }
+        // A store's STS may be behind a firewall that refuses requests without a User-Agent. It is unsigned, since proxies change it.
+        if service == "sts" { headers.append(("user-agent", "conclave")) }
         let answer = try await send(method, query.isEmpty ? path : "\(path)?\(query)", headers: headers, body: body)
         if let refusal = credentials?.refusal, answer.rejectsSession { throw ClientFailure(refusal: refusal) }
         return answer

@@ -16,6 +16,8 @@ package actor ReconnectingClient {
     private var connection: HTTPSConnection?
     private var credentials: AccessCredentials?
 
+    package nonisolated var endpoint: APIEndpoint { settings.endpoint }
+
     package init(_ settings: ClientSettings, answerByteCountMax: Int) { (self.settings, self.answerByteCountMax) = (settings, answerByteCountMax) }
 
     /// - Parameter takesStale: Whether to ask for a stale read if the cluster has no majority.

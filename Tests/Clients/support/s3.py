@@ -212,6 +212,16 @@ class Request:
         finally:
             connection.close()
 
+    def forward_to(self, target: str) -> Reply:
+        """Checks the signature, and forwards the request to another path under a new one, as a gateway does. Drops the encryption headers."""
+        if not self._is_signed():
+            return error(403, "SignatureDoesNotMatch")
+        host = f"{self.store.host}:{self.store.port}"
+        kept = {name: value for name, value in self.headers.items() if name in ("content-md5", "content-type", "range")}
+        request = AWSRequest(self.method, f"https://{host}{target}", {**kept, "host": host}, self.body)
+        S3SigV4Auth(Credentials(KEY_ID, self.store.secret), "s3", REGION).add_auth(request)
+        return Request(self.method, target, {name.lower(): value for name, value in request.headers.items()}, self.body, self.store).forward()
+
     def _is_signed(self) -> bool:
         given = dict(part.split("=") for part in self.headers["authorization"].replace(",", "").split()[1:])
         headers = {name: self.headers[name] for name in given["SignedHeaders"].split(";")}

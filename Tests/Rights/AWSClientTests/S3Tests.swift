@@ -30,6 +30,7 @@ struct S3Tests {
         ("backups", "eu-west-1", "https://backups.s3.eu-west-1.amazonaws.com"),
         ("a.backups", "eu-west-1", "https://s3.eu-west-1.amazonaws.com/a.backups"),
         ("backups", "cn-north-1", "https://backups.s3.cn-north-1.amazonaws.com.cn"),
+        ("backups", "eusc-de-east-1", "https://backups.s3.eusc-de-east-1.amazonaws.eu"),
     ])
     func aBucketOfAWSIsInTheHostsName(bucket: String, region: String, expected: String) throws {
         let place = try settings(key.merging(["s3-region": region]) { $1 }).place(of: bucket)

@@ -25,11 +25,17 @@ struct ArchiveSink: AuditSink {
                 let events = rest.prefix { $0.time.hasPrefix(day) }
                 let last = (events.last ?? first).entry.head
                 let numbers = [first.entry.head.count, last.count].map { ("0000000000000000" + String($0)).suffix(16) }.joined(separator: "-")
-                let file = "node-\(first.entry.node)-\(numbers)-\(last.link.description.prefix(8)).jsonl.gz"
+                let file = "node-\(first.entry.node)-\(numbers)-\(last.link.description.prefix(8))"
                 let name = "\(region)/\(day.replacing("-", with: "/"))/\(file)"
                 return (name, try Self.gzip(events.flatMap { ($0.json.asOneLine + "\n").utf8 }), events.count)
             }
-            try await folder.put(name, content, type: "application/gzip")
+            do {
+                try await folder.put(name + ".jsonl.gz", content, type: "application/gzip")
+            } catch let refusal as ClientFailure where !refusal.mayPass {
+                // A write-once store refuses the name if an earlier try has stored the object, and its answer was lost.
+                let other = "\(name)-retry-\(UInt32.random(in: .min ... .max)).jsonl.gz"
+                do { try await folder.put(other, content, type: "application/gzip") } catch { throw refusal }
+            }
             rest = rest.dropFirst(count)
         }
     }

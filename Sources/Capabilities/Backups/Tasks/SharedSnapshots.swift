@@ -65,8 +65,14 @@ final class SharedSnapshots: Sendable {
 
     /// Saves the state as it is here, reads the snapshot back, and deletes those that are too many.
     func save(_ backups: BackupRecord, at time: Timestamp) async throws -> SnapshotReport {
-        // A snapshot in the wrong place is better than none.
-        if let missing = try await look(backups) { logger.warning("\(missing)") }
+        do {
+            // A snapshot in the wrong place is better than none.
+            if let missing = try await look(backups) { logger.warning("\(missing)") }
+        } catch let unreadable as CommandFailure {
+            // The last snapshot may be unreadable in a store that works, for example because its key is disabled.
+            guard (try? await place().reach()) != nil else { throw unreadable }
+            logger.warning("\(unreadable)")
+        }
         guard let schedule = backups.schedule, let names = names(backups) else {
             throw CommandFailure(description: "the schedule of snapshots has ended")
         }
@@ -88,10 +94,19 @@ final class SharedSnapshots: Sendable {
     }
 
     private func deleteOld(_ names: SnapshotName, in place: any SnapshotStore, keeping count: Int, upTo newest: String) async throws {
+        var failures: [CommandFailure] = []
+        let deadline = ContinuousClock.now + .seconds(10)
         for name in names.obsolete(of: try await place.list(names.prefix).map(\.name), keeping: count, upTo: newest) {
-            try await place.delete(name)
-            logger.info("deleted an old snapshot", metadata: ["file": "\(place.address(of: name))"])
+            do {
+                try await place.delete(name)
+                logger.info("deleted an old snapshot", metadata: ["file": "\(place.address(of: name))"])
+            } catch let failure as CommandFailure {
+                // One snapshot that cannot be deleted must not keep the others, but a store that refuses all, or hangs, must not delay the save.
+                failures.append(failure)
+                if failures.count == 10 || .now > deadline { break }
+            }
         }
+        if let first = failures.first { throw first }
     }
 
     /// - Returns: Why the work failed, which is no reason not to save.

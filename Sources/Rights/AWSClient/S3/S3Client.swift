@@ -18,6 +18,7 @@ final class S3Client: Sendable {
         var query: [(name: String, value: String)] = []
         var headers: [(name: String, value: String)] = []
         var body: [UInt8] = []
+        var createsObject = false
         /// How often it is sent while the failure may pass.
         var attempts = 3
     }
@@ -96,9 +97,11 @@ final class S3Client: Sendable {
         let body = request.body
         var headers = request.headers + [("host", endpoint.hostHeader), ("x-amz-content-sha256", SHA256.hash(body.span.bytes).hex)]
         if request.method == .PUT, let sum = MD5.hash(body.span.bytes) { headers.append(("content-md5", Data(sum).base64EncodedString())) }
+        if request.createsObject { headers += settings.encryptionHeaders }
         if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
         let signer = RequestSigner(accessKeyID: credentials.accessKeyID, secret: credentials.secret, region: settings.region, service: "s3")
-        return headers
+        // Unsigned, since proxies change it. Some firewalls refuse requests without one.
+        return headers + [("user-agent", "conclave")]
             + signer.sign(
                 method: request.method.rawValue, path: path, query: query, headers: headers, body: body.span.bytes, now: WallClock.milliseconds)
     }
@@ -106,21 +109,30 @@ final class S3Client: Sendable {
     /// Nil for a success. CompleteMultipartUpload sends its status before it knows the result, so its error may come with 200.
     static func refusal(in answer: ClusterAnswer, to method: HTTPMethod) -> ClientFailure? {
         let document = XMLAnswer(body: answer.body)
+        if answer.status == 200, method == .POST, answer.body.withUnsafeBytes({ $0.allSatisfy { $0 <= 0x20 } }) {
+            var failure = ClientFailure("the store ended its answer before it had a result")
+            failure.mayPass = true
+            return failure
+        }
         guard !(200..<300).contains(answer.status) || (method == .POST && document.text("Code") != nil) else { return nil }
         let code = document.text("Code").map { String($0.prefix(64)).asOneLine }
         let advice: String? =
             switch code {
             case "NoSuchBucket": "create the bucket, or correct the address"
             case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken": "check the credentials for S3"
+            case "AccessDenied" where document.text("Message")?.contains("explicit deny in a resource-based policy") == true:
+                "check the bucket's policy; if it requires encryption, set s3-server-side-encryption or s3-kms-key-id"
             case "AccessDenied": "check the credentials for S3, and their rights on the bucket"
+            case "SecondLevelDomainForbidden", "PathStyleDomainForbidden": "set s3-addressing-style to virtual"
             case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException": "set s3-region to the bucket's region"
             case "RequestTimeTooSkewed": "check the clock of this machine"
             default: nil
             }
-        let message = document.text("Message").map { String($0.prefix(200).dropLast($0.hasSuffix(".") ? 1 : 0)).asOneLine }
+        let message = document.text("Message").map { String($0.prefix(1_000).dropLast($0.hasSuffix(".") ? 1 : 0)).asOneLine }
         let words = [message, advice].compactMap(\.self).joined(separator: "; ")
         var failure = ClientFailure(status: answer.status, code: code, message: words.isEmpty ? nil : words, from: "the store")
-        if ["InternalError", "SlowDown", "RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch"].contains(code) { failure.mayPass = true }
+        let retryable = ["InternalError", "ServiceUnavailable", "SlowDown", "RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch"]
+        if let code, retryable.contains(code) { failure.mayPass = true }
         return failure
     }
 }

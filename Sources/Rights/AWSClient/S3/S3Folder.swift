@@ -29,9 +29,9 @@ package struct S3Folder: Sendable {
         do {
             _ = try await client.send(.init(method: .GET, key: address.key(of: name), headers: [("range", "bytes=0-0")], attempts: 1))
             return true
-        } catch let failure as ClientFailure where failure.code == "NoSuchKey" || failure.code == "InvalidRange" {
-            // An empty object has no first byte.
-            return failure.code == "InvalidRange"
+        } catch let failure as ClientFailure where ["NoSuchKey", "InvalidRange", "InvalidObjectState"].contains(failure.code) {
+            // An empty object has no first byte, and an archived one must be restored before it is read.
+            return failure.code != "NoSuchKey"
         }
     }
 
@@ -87,7 +87,8 @@ package struct S3Folder: Sendable {
 
     /// Stores a small object with one request. The store checks its hash.
     package func put(_ name: String, _ content: [UInt8], type: String) async throws {
-        let answer = try await client.send(.init(method: .PUT, key: address.key(of: name), headers: [("content-type", type)], body: content))
+        let answer = try await client.send(
+            .init(method: .PUT, key: address.key(of: name), headers: [("content-type", type)], body: content, createsObject: true))
         guard answer.entityTag != nil else { throw client.notS3 }
     }
 
@@ -97,7 +98,7 @@ package struct S3Folder: Sendable {
     /// - Parameter read: Gives these bytes of the content.
     package func upload(_ name: String, byteCount: Int, read: (Range<Int>) async throws -> [UInt8]) async throws {
         let key = address.key(of: name)
-        let begun = try await client.send(.init(method: .POST, key: key, query: [("uploads", "")]))
+        let begun = try await client.send(.init(method: .POST, key: key, query: [("uploads", "")], createsObject: true))
         guard let id = XMLAnswer(body: begun.body).text("UploadId") else { throw client.notS3 }
         do {
             let step = max(Self.partByteCount, byteCount / Self.partCountMax + 1)

@@ -5,7 +5,7 @@ package import CommandLine
 package struct S3Options: ParsableArguments {
     package static let title = "S3 (or the variables CONCLAVE_S3_...)"
 
-    @Option(help: "Where a compatible store is: https://HOST:PORT. (default: AWS)")
+    @Option(help: "Where a compatible store is: https://HOST:PORT, perhaps with a path. (default: AWS)")
     package var s3EndpointUrl: String?
 
     @Option(help: "Region of the bucket. (default: AWS_REGION, or us-east-1)")
@@ -26,6 +26,15 @@ package struct S3Options: ParsableArguments {
     @Option(help: "Where the role is assumed: https://HOST:PORT. (default: s3-endpoint-url, or AWS)")
     package var s3StsEndpointUrl: String?
 
+    @Option(help: "Where requests name the bucket: path, or virtual for the host's name. (default: virtual at AWS, else path)")
+    package var s3AddressingStyle: String?
+
+    @Option(help: "Encryption to ask the store for, if the bucket's policy requires that: AES256, aws:kms or aws:kms:dsse.")
+    package var s3ServerSideEncryption: String?
+
+    @Option(help: "The store's KMS key for that encryption. It implies aws:kms.")
+    package var s3KmsKeyId: String?
+
     package init() {}
 
     package static var settings: [(name: String, flag: KeyPath<S3Options, String?>)] {
@@ -33,6 +42,8 @@ package struct S3Options: ParsableArguments {
             ("s3-endpoint-url", \.s3EndpointUrl), ("s3-region", \.s3Region), ("s3-ca-file", \.s3CaFile),
             ("s3-credentials-file", \.s3CredentialsFile), ("s3-role-arn", \.s3RoleArn),
             ("s3-web-identity-token-file", \.s3WebIdentityTokenFile), ("s3-sts-endpoint-url", \.s3StsEndpointUrl),
+            ("s3-addressing-style", \.s3AddressingStyle), ("s3-server-side-encryption", \.s3ServerSideEncryption),
+            ("s3-kms-key-id", \.s3KmsKeyId),
         ]
     }
 

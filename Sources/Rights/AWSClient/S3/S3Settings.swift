@@ -5,7 +5,13 @@ internal import Encodings
 package struct S3Settings: Sendable {
     /// Nil for AWS.
     private let endpoint: APIEndpoint?
+    /// Of the endpoint's URL, without a slash at its end.
+    private let basePath: String
     private let endpointOfAWS: APIEndpoint
+    /// Whether the bucket is in the host's name; nil to choose by the endpoint.
+    private let isVirtualHosted: Bool?
+    /// What a request that creates an object says of its encryption.
+    let encryptionHeaders: [(name: String, value: String)]
     let region: String
     let tls: ClientTLS
     /// Gets the credentials.
@@ -22,9 +28,18 @@ package struct S3Settings: Sendable {
 
     /// - Parameter variable: For the variables of AWS's tools.
     init(_ source: SettingsSource, variable: (String) -> String?) throws(CommandFailure) {
-        let endpoint = try source.read("s3-endpoint-url", Self.endpoint)
+        let base = try source.read("s3-endpoint-url", Self.endpointWithPath)
+        let endpoint = base?.endpoint
+        basePath = base?.path ?? ""
+        isVirtualHosted = try source.read("s3-addressing-style") { text throws(Objection) in
+            guard ["path", "virtual"].contains(text) else { throw Objection("is neither path nor virtual") }
+            let isIPAddress = endpoint.map { $0.address.host.contains(":") || $0.address.host.allSatisfy { $0.isNumber || $0 == "." } } ?? false
+            guard text == "path" || !isIPAddress else { throw Objection("needs a DNS name in s3-endpoint-url, not an IP address") }
+            return text == "virtual"
+        }
+        encryptionHeaders = try Self.encryptionHeaders(source)
         // Variables that are set for another server, such as this cluster, are not shown to the store.
-        let isForOther = variable("AWS_ENDPOINT_URL").map { endpoint == nil || (try? APIEndpoint.read($0)) != endpoint } ?? false
+        let isForOther = variable("AWS_ENDPOINT_URL").map { endpoint == nil || (try? Self.endpointWithPath($0))?.endpoint != endpoint } ?? false
         func ofAWS(_ name: String) -> Given? { isForOther ? nil : variable(name).map { Given(text: $0, origin: name) } }
 
         let region = try (source.given("s3-region") ?? ofAWS("AWS_REGION") ?? ofAWS("AWS_DEFAULT_REGION"))?.read(Self.region) ?? "us-east-1"
@@ -56,18 +71,32 @@ package struct S3Settings: Sendable {
         tls = ClientTLS(authorities: authorities, advice: "name the store's certificate authority in s3-ca-file")
     }
 
-    /// Where a bucket is, and how its paths begin. AWS has the bucket in the host's name if a certificate can match that; other stores have it in
-    /// the path.
+    /// Where a bucket is, and how its paths begin. By default AWS has the bucket in the host's name if a certificate can match that, and other
+    /// stores have it in the path.
     func place(of bucket: String) -> (endpoint: APIEndpoint, path: String) {
-        if let endpoint { return (endpoint, "/\(bucket)") }
-        guard bucket.allSatisfy(Self.isOfLabel), let own = try? APIEndpoint.read("https://\(bucket).\(endpointOfAWS.address.host)") else {
-            return (endpointOfAWS, "/\(bucket)")
+        let base = endpoint ?? endpointOfAWS
+        guard isVirtualHosted ?? (endpoint == nil && bucket.allSatisfy(Self.isOfLabel)),
+            let own = try? APIEndpoint.read("https://\(bucket).\(base.hostHeader)")
+        else { return (base, "\(basePath)/\(bucket)") }
+        return (own, basePath)
+    }
+
+    private static func encryptionHeaders(_ source: SettingsSource) throws(CommandFailure) -> [(name: String, value: String)] {
+        let algorithm = try source.read("s3-server-side-encryption") { text throws(Objection) in
+            guard ["AES256", "aws:kms", "aws:kms:dsse"].contains(text) else { throw Objection("is not one of AES256, aws:kms and aws:kms:dsse") }
+            return text
         }
-        return (own, "")
+        let key = try source.read("s3-kms-key-id") { text throws(Objection) in
+            guard !text.isEmpty, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else { throw Objection("is not the id or ARN of a key") }
+            guard algorithm != "AES256" else { throw Objection("does not go with s3-server-side-encryption AES256") }
+            return text
+        }
+        guard let key else { return algorithm.map { [("x-amz-server-side-encryption", $0)] } ?? [] }
+        return [("x-amz-server-side-encryption", algorithm ?? "aws:kms"), ("x-amz-server-side-encryption-aws-kms-key-id", key)]
     }
 
     private static func endpoint(of service: String, in region: String) throws(CommandFailure) -> APIEndpoint {
-        let domain = region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
+        let domain = region.hasPrefix("cn-") ? "amazonaws.com.cn" : region.hasPrefix("eusc-") ? "amazonaws.eu" : "amazonaws.com"
         return try Given(text: region, origin: "s3-region").read { _ throws(Objection) in try endpoint("https://\(service).\(region).\(domain)") }
     }
 
@@ -76,6 +105,16 @@ package struct S3Settings: Sendable {
             throw Objection("is not an address like https://s3.example.org:9000; it needs https, and takes no path")
         }
         return endpoint
+    }
+
+    private static func endpointWithPath(_ text: String) throws(Objection) -> (endpoint: APIEndpoint, path: String) {
+        let parts = text.trimmed.split(separator: "/", omittingEmptySubsequences: false)
+        let segments = parts.dropFirst(3).filter { !$0.isEmpty }
+        let isPlain = { (character: Character) in character.isASCII && (character.isLetter || character.isNumber || "-._~".contains(character)) }
+        guard let endpoint = try? APIEndpoint.read(parts.prefix(3).joined(separator: "/")),
+            segments.allSatisfy({ $0.allSatisfy(isPlain) && $0 != "." && $0 != ".." })
+        else { throw Objection("is not an address like https://s3.example.org:9000 or https://example.org/storage/s3; it needs https") }
+        return (endpoint, segments.map { "/" + $0 }.joined())
     }
 
     /// It becomes a part of a host's name.
