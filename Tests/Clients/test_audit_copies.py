@@ -140,6 +140,9 @@ def test_damage_without_a_good_copy_stays_until_it_is_accepted(cluster):
     assert not list((source.data / "audit").glob("*.damaged"))
     assert repair(source, "--accept-loss")[0] == 0
     assert verdicts(source)[1]["accepted"] == [outcome["first_record"]] and records(source, "--action", "AuditLossAccepted")
+    for command in ("search", "export"):
+        done = search(source, name, command)
+        assert (done.returncode, reads(done)) == (0, []) and "an operator has accepted" in done.stderr
     wait_for(lambda: is_intact(source), 30, "the copies to get that record", every=0.5)
 
 

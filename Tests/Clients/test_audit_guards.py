@@ -44,10 +44,10 @@ def test_records_behind_a_damaged_byte_outlive_a_restart(audited, place):
     done = run(audited, "audit", "export")
     numbers = [json.loads(line)["conclave"]["record"] for line in done.stdout.splitlines()]
     assert numbers == [other for other in range(1, numbers[-1] + 1) if other != number]
-    assert len(records(audited, "--secret", "behind")) == 1
-    assert "Damaged records of node 1 are left out" in done.stderr and "is damaged" in audited.log_tail(100)
-    # A sum checks no links, so it misses only a record whose frame is broken.
-    assert ("Damaged records of node 1 are left out" in run(audited, "audit", "cost").stderr) == (place in (2, -1))
+    behind = run(audited, "audit", "export", "--secret", "behind")
+    assert len(behind.stdout.splitlines()) == 1 and "is damaged" in audited.log_tail(100)
+    for incomplete in (done, behind, run(audited, "audit", "cost")):
+        assert incomplete.returncode == 2 and "Records of node 1 may be missing: some are damaged" in incomplete.stderr, incomplete.args
     assert [finding["record"] for finding in verdicts(audited)[0]["findings"]] == [number]
 
 

@@ -55,6 +55,7 @@ struct FileRepair {
                 trail.closeNewestFile()
                 let (action, damage, loss) = Verification.acceptance
                 try await note(action, [isOfAnchor ? loss : damage: "\(record)"], in: trail)
+                if !isOfAnchor { trail.damage.noteAccepted(lossesAt: [record]) }
                 trail.askForCheck()
             } else {
                 let copy = try copier.copy(of: chain)

@@ -7,8 +7,8 @@ internal import Raft
 internal import State
 internal import Telemetry
 
-/// Chooses whose files answer a step of a search: the node's own while it answers, otherwise the best copy. Steps go by the numbers of records,
-/// so a search may change between them and gets no record twice.
+/// Chooses whose files answer a step of a search: the node's own while it answers and they are sound, otherwise the best copy.
+/// Steps go by the numbers of records, so a search may change between them and gets no record twice.
 struct TrailRouter<Step: ReadingStep> {
     let copier: TrailCopier
     let query: AuditQuery
@@ -19,6 +19,16 @@ struct TrailRouter<Step: ReadingStep> {
 
     /// - Parameter original: Asks the node itself.
     func step(in key: UInt64, original: () async throws -> Step) async throws -> Step {
+        var step = try await bestStep(in: key, original: original)
+        if step.hasAcceptedLoss == true, step.gap == nil {
+            let node = step.origin ?? key
+            let text = "Records of node \(node) are left out whose loss an operator has accepted; 'conclave audit verify' lists them."
+            step.gap = TrailGap(node: node, text: text, isFailure: false)
+        }
+        return step
+    }
+
+    private func bestStep(in key: UInt64, original: () async throws -> Step) async throws -> Step {
         guard let record = copier.records.first(where: { $0.id.raw == key }) else {
             let copies = copier.holdings.filter { $0.chain.branch == key }
             guard let node = copies.first?.chain.node else { return .nothing }
@@ -53,6 +63,7 @@ struct TrailRouter<Step: ReadingStep> {
         }
         do {
             var step = try await original()
+            if step.hasDamage == true, let sound = await soundStep(of: node) { return sound }
             if isBackward, step.isAtEnd, start >= oldest, !older.isEmpty { step.goOn(at: oldest - 1) }
             return step
         } catch {
@@ -60,6 +71,23 @@ struct TrailRouter<Step: ReadingStep> {
             step.gap = TrailGap(node: node, text: "\(error), and the copy of its trail ends with \(best.lastRecord)", isFailure: true)
             return step
         }
+    }
+
+    /// The step from a copy that has its first record undamaged. Where that copy ends, the search returns to the node's own files.
+    private func soundStep(of node: UInt64) async -> Step? {
+        let candidates = await copier.askHoldings(unlessWithin: .zero).filter { copy in
+            copy.chain == ChainID(node: node) && !copy.isOriginal && !copy.contradictsAnchor && copy.first <= start && start <= copy.head.count
+        }
+        for copy in candidates.sorted(by: { rank($0) < rank($1) }) {
+            guard var step: Step = try? await copier.ask(copy.holder, .read(copy.chain, through: .max, question)), step.hasDamage == false else {
+                continue
+            }
+            step.origin = node
+            if isBackward, step.isAtEnd, copy.first > 1 { step.goOn(at: copy.first - 1) }
+            if !isBackward, let next = step.end { step.goOn(at: next) }
+            return step
+        }
+        return nil
     }
 
     private func copies(of node: UInt64) async -> [Holding] {

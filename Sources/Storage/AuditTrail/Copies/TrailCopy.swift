@@ -45,7 +45,7 @@ package final class TrailCopy: Sendable {
     }
 
     package var reader: ChainReader {
-        state.withLock { ChainReader(directory: directory, first: $0.mark.first, head: $0.head, isCopy: true) }
+        state.withLock { ChainReader(directory: directory, first: $0.mark.first, head: $0.head, isCopy: true, acceptedLosses: Set($0.mark.accepted)) }
     }
 
     package var position: CopyPosition { state.withLock { CopyPosition(head: $0.head, openFile: $0.open?.first, place: $0.place) } }
@@ -59,9 +59,12 @@ package final class TrailCopy: Sendable {
     func readLastTime() throws {
         var (query, time) = (AuditQuery(), Int64?.none)
         query.isNewestFirst = true
-        _ = try reader.scan(query, from: .max) { frame in
-            time = frame.time
-            return false
+        var step = ScanEnd(next: .max)
+        while time == nil, !step.isLast {
+            step = try reader.scan(query, from: step.next) { frame in
+                time = frame.time
+                return false
+            }
         }
         state.withLock { $0.lastTime = time }
     }

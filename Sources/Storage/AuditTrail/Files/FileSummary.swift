@@ -20,7 +20,10 @@ struct FileSummary: Equatable {
         // Most terms come again and again: one of these spares the set its slow hash.
         var recent = [UInt32?](repeating: nil, count: 4_096)
         var (earliest, latest) = (earliest, latest)
+        let frameCount: Int = content.withFrames { $0.count }
         content.withReadableFrames(key) { frames, _ in
+            // The summary of a damaged file matches every query, so that searches open the file and notice the damage.
+            if frames.count != frameCount || !frames.allSatisfy({ $0.isGenuine(key) }) { (earliest, latest) = (Int64.min, Int64.max) }
             for frame in frames {
                 let time = frame.time
                 (earliest, latest) = (min(earliest, time), max(latest, time))
@@ -44,7 +47,7 @@ struct FileSummary: Equatable {
     }
 
     func mayHave(_ term: AuditQuery.Term) -> Bool {
-        guard term.field.isIndexed else { return true }
+        guard term.field.isIndexed, earliest != Int64.min else { return true }
         let wanted = Self.hash(term.field.rawValue, term.text.utf8)
         return terms.withUnsafeBytes { terms in (0..<(terms.count / 4)).contains { terms.number(at: 4 * $0) == wanted } }
     }

@@ -10,6 +10,10 @@ package struct ChainReader: Sendable {
     package let head: ChainHead
     /// A copy knows where it must begin, so a file that is missing there is damage.
     var isCopy = false
+    /// A file that was edited before it was compressed has a summary of the edited records.
+    var trustsSummaries = true
+    /// The first record of each loss that an operator has accepted. A loss reaches to the end of its file.
+    var acceptedLosses: Set<UInt64> = []
 
     /// Oldest first.
     func files() throws -> [TrailFile] { try directory.files(through: head.count).filter { $0.last >= first || $0.first >= first } }
@@ -20,7 +24,9 @@ package struct ChainReader: Sendable {
     /// For searches that must end with that record.
     package func ending(at last: UInt64) -> ChainReader {
         guard last < head.count else { return self }
-        return ChainReader(directory: directory, first: first, head: ChainHead(count: last, link: ChainHead.empty.link), isCopy: isCopy)
+        let head = ChainHead(count: last, link: ChainHead.empty.link)
+        return ChainReader(
+            directory: directory, first: first, head: head, isCopy: isCopy, trustsSummaries: trustsSummaries, acceptedLosses: acceptedLosses)
     }
 
     /// The head of the chain at that record, as the record itself or the next one proves it. Nil if both are damaged or gone.
@@ -39,5 +45,7 @@ package struct ChainReader: Sendable {
 }
 
 extension Trail {
-    package var reader: ChainReader { ChainReader(directory: directory, first: 1, head: head) }
+    package var reader: ChainReader {
+        ChainReader(directory: directory, first: 1, head: head, trustsSummaries: !damage.isKnown, acceptedLosses: damage.acceptedLosses)
+    }
 }

@@ -9,6 +9,8 @@ package protocol ReadingStep: Codable, Sendable {
     /// At the end of a chain that is read forward: the number of the first record that it does not have.
     var end: UInt64? { get }
     var hasDamage: Bool? { get }
+    /// Whether records were passed over whose loss an operator has accepted. That is not damage. Nil from a node before release 0.10.0.
+    var hasAcceptedLoss: Bool? { get }
 
     /// The chain does not end here: other files have more.
     mutating func goOn(at record: UInt64)

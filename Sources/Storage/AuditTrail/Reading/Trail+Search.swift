@@ -19,6 +19,7 @@ package struct AuditPage: ReadingStep {
     package private(set) var isLast: Bool
     /// Whether damaged records were passed over. Nil from a node before release 0.9.0.
     package let hasDamage: Bool?
+    package fileprivate(set) var hasAcceptedLoss: Bool?
     package var origin: UInt64?
     package var gap: TrailGap?
 
@@ -49,33 +50,37 @@ extension Trail {
     package func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] { try reader.find(requests, after: count) }
 }
 
+/// Where a step of a scan has ended, and what it has passed over.
+struct ScanEnd {
+    var next: UInt64
+    var isLast = false
+    var hasDamage = false
+    var hasAcceptedLoss = false
+}
+
 extension ChainReader {
     static let stepDuration = Duration.milliseconds(500)
     private static let pageByteCount = 512 << 10
 
     /// A record that is not as it was written is left out.
     package func search(_ query: AuditQuery, from start: UInt64, limit: Int) throws -> AuditPage {
-        var (bytes, count, hasChanges) = ([UInt8](), 0, false)
+        var (bytes, count) = ([UInt8](), 0)
         let end = try scan(query, from: start) { frame in
-            guard frame.isGenuine(directory.key) else {
-                hasChanges = true
-                return true
-            }
             frame.head.write(to: &bytes)
             bytes.write(field: frame.record.bytes, length: .uint32)
             count += 1
             return count < limit && bytes.count < Self.pageByteCount
         }
-        return AuditPage(bytes: Data(bytes), next: end.next, isLast: end.isLast, hasDamage: hasChanges || end.hasGaps)
+        return AuditPage(bytes: Data(bytes), next: end.next, isLast: end.isLast, hasDamage: end.hasDamage, hasAcceptedLoss: end.hasAcceptedLoss)
     }
 
     /// Which of these requests are on record behind record `count`, and whether with a known outcome.
     func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
         var (found, open) = ([AuditID: Bool](), requests)
-        var step = (next: count + 1, isLast: false, hasGaps: false)
+        var step = ScanEnd(next: count + 1)
         while !step.isLast, !open.isEmpty {
             step = try scan(AuditQuery(), from: step.next) { frame in
-                guard open.contains(frame.request), frame.isGenuine(directory.key) else { return true }
+                guard open.contains(frame.request) else { return true }
                 let isKnown = frame.fields[.outcome]?.equals(AuditOutcome.unknown.rawValue) == false
                 found[frame.request] = isKnown
                 if isKnown { open.remove(frame.request) }
@@ -85,31 +90,54 @@ extension ChainReader {
         return found
     }
 
-    /// One step.
+    /// One step. It verifies every record that it passes, since an edit may be the reason why one does not match.
     ///
-    /// - Parameter visit: Whether to go on.
-    func scan(_ query: AuditQuery, from start: UInt64, _ visit: (Frame) -> Bool) throws -> (next: UInt64, isLast: Bool, hasGaps: Bool) {
+    /// A step ends before damage, unless it begins there. So only a step that begins at a damaged record has any, and a copy can take its place.
+    ///
+    /// - Parameter visit: Gets the genuine records that match. Returns whether to go on.
+    func scan(_ query: AuditQuery, from start: UInt64, _ visit: (Frame) -> Bool) throws -> ScanEnd {
         let (count, isBackward, deadline) = (head.count, query.isNewestFirst, ContinuousClock.now + Self.stepDuration)
-        func isAhead(_ number: UInt64) -> Bool { isBackward ? number <= start : number >= start }
-        func isWanted(_ frame: Frame) -> Bool { frame.head.count >= first && isAhead(frame.head.count) && query.matches(frame) }
+        func isAhead(_ number: UInt64, of other: UInt64) -> Bool { isBackward ? number <= other : number >= other }
         func behind(_ number: UInt64) -> UInt64 { isBackward ? number - 1 : number + 1 }
         let files = try files()
         let oldest = files.first?.first ?? count + 1
-        var hasGaps = isCopy && oldest > first && (isBackward ? start >= first : start < oldest)
-        for file in isBackward ? files.reversed() : files {
-            let end = isBackward ? file.first : file.last
-            guard isAhead(end) else { continue }
-            if try directory.summary(of: file).map(query.mayMatch) ?? true {
-                let content = try directory.content(of: file)
-                let stop: UInt64? = content.withReadableFrames(directory.key) { frames, isDamaged in
-                    // An empty one may have been deleted for its age a moment ago.
-                    if isDamaged, isCopy || !content.bytes.isEmpty || directory.packedByteCount(of: file) != nil { hasGaps = true }
-                    return (isBackward ? frames.reversed() : frames).first { isWanted($0) && !visit($0) }?.head.count
-                }
-                if let stop { return (behind(stop), false, hasGaps) }
-            }
-            if .now > deadline { return (behind(end), false, hasGaps) }
+        let lacksBeginning = isCopy && oldest > first && (isBackward ? start >= first : start < oldest)
+        var hasAcceptedLoss = lacksBeginning && acceptedLosses.contains(first)
+        var hasDamage = lacksBeginning && !hasAcceptedLoss
+        func ending(at next: UInt64, isLast: Bool = false) -> ScanEnd {
+            ScanEnd(next: next, isLast: isLast, hasDamage: hasDamage, hasAcceptedLoss: hasAcceptedLoss)
         }
-        return (isBackward ? 0 : count + 1, true, hasGaps)
+        for file in isBackward ? files.reversed() : files {
+            let end = isBackward ? max(file.first, first) : file.last
+            guard isAhead(end, of: start) else { continue }
+            if try !trustsSummaries || directory.summary(of: file).map(query.mayMatch) ?? true {
+                let content = try directory.content(of: file)
+                // An empty one may have been deleted for its age a moment ago.
+                let isKept = isCopy || !content.bytes.isEmpty || directory.packedByteCount(of: file) != nil
+                var expected = isBackward ? min(start, file.last) : max(start, file.first, first)
+                /// Call it when the expected record is damaged or missing.
+                func endsBeforeDamage() -> Bool {
+                    if acceptedLosses.contains(where: { file.first <= $0 && $0 <= expected }) {
+                        hasAcceptedLoss = true
+                        return false
+                    }
+                    hasDamage = hasDamage || expected == start
+                    return !hasDamage
+                }
+                let next: UInt64? = content.withReadableFrames(directory.key) { frames, _ in
+                    for frame in isBackward ? frames.reversed() : frames {
+                        let number = frame.head.count
+                        guard number >= first, isAhead(number, of: expected), frame.isGenuine(directory.key) else { continue }
+                        if number != expected, endsBeforeDamage() { return expected }
+                        expected = behind(number)
+                        if query.matches(frame), !visit(frame) { return expected }
+                    }
+                    return isKept && isAhead(end, of: expected) && file.first <= file.last && endsBeforeDamage() ? expected : nil
+                }
+                if let next { return ending(at: next) }
+            }
+            if .now > deadline { return ending(at: behind(end)) }
+        }
+        return ending(at: isBackward ? 0 : count + 1, isLast: true)
     }
 }

@@ -36,6 +36,7 @@ package struct AuditTally: ReadingStep {
     package fileprivate(set) var end: UInt64?
     /// Whether records were passed over. Nil from a node of release 0.8.0.
     package fileprivate(set) var hasDamage: Bool?
+    package fileprivate(set) var hasAcceptedLoss: Bool?
     package var origin: UInt64?
     package var gap: TrailGap?
 
@@ -83,7 +84,8 @@ extension ChainReader {
             return tally.readings.count + tally.calls.count < Self.rowsPerStepMax
         }
         (tally.next, tally.end) = end.isLast ? (nil, end.next) : (end.next, nil)
-        tally.hasDamage = end.hasGaps
+        tally.hasDamage = end.hasDamage
+        tally.hasAcceptedLoss = end.hasAcceptedLoss
         return tally
     }
 }

@@ -120,17 +120,13 @@ extension Trail {
     package func verify(_ verification: Verification) throws -> Verification {
         var verification = verification
         try deletion.withLock { _ in try verification.advance(in: reader) }
+        damage.noteAccepted(lossesAt: verification.accepted ?? [])
         return verification
     }
 
     /// The records that the cluster knows of by `anchor`, and that this process has not found. Nil if its chain goes on from there.
     package func loss(against anchor: ChainHead) throws -> ClosedRange<UInt64>? {
         if anchor == .empty { return nil }
-        var found: ChainHead?
-        _ = try reader.scan(AuditQuery(), from: anchor.count) { frame in
-            found = frame.head
-            return false
-        }
-        return found == anchor ? nil : min(opening.count + 1, anchor.count)...anchor.count
+        return try reader.head(at: anchor.count) == anchor ? nil : min(opening.count + 1, anchor.count)...anchor.count
     }
 }

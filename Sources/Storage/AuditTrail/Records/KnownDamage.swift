@@ -8,6 +8,7 @@ package final class KnownDamage: Sendable {
         var isKnown = false
         var isNotedSinceCheckBegan = false
         var isCheckWanted = true
+        var acceptedLosses: Set<UInt64> = []
     }
 
     private let state = Mutex(State())
@@ -15,6 +16,10 @@ package final class KnownDamage: Sendable {
     package var isKnown: Bool { state.withLock { $0.isKnown } }
     /// True before the first check, too.
     package var isCheckWanted: Bool { state.withLock { $0.isCheckWanted } }
+    /// The first record of each loss that an operator has accepted. Empty before the first check has ended.
+    var acceptedLosses: Set<UInt64> { state.withLock { $0.acceptedLosses } }
+
+    package func noteAccepted(lossesAt records: [UInt64]) { state.withLock { $0.acceptedLosses.formUnion(records) } }
 
     package func beginCheck() { state.withLock { ($0.isCheckWanted, $0.isNotedSinceCheckBegan) = (false, false) } }
 
