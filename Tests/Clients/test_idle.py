@@ -30,7 +30,7 @@ def test_empty_polls_are_counted_but_neither_recorded_nor_timed(make_node, tmp_p
     with running(node, tmp_path):
         wait_for(lambda: metrics(node)[f'conclave_requests_total{{{POLLS},outcome="ok"}}'] >= 2, 30, "two polls", every=0.2)
         assert records(node, "--action", "ReceiveInvocations") == []
-        assert f"conclave_request_duration_seconds_count{{{POLLS}}}" not in metrics(node)
+        assert metrics(node)[f"conclave_request_duration_seconds_count{{{POLLS}}}"] == 0
 
         # A poll that hands out credentials is on record, and so is one that is refused.
         account = Account(node)
@@ -41,13 +41,19 @@ def test_empty_polls_are_counted_but_neither_recorded_nor_timed(make_node, tmp_p
     assert [record.get("errorCode") for record in records(node, "--action", "ReceiveInvocations")] == [None, "ValidationException"]
 
 
-def test_only_operations_that_were_called_have_a_histogram(make_node):
+def test_every_operation_has_a_histogram_but_finite_buckets_only_once_it_was_called(make_node):
     node = make_node(options=WATCHED).start()
     node.client().list_secrets()
     samples = metrics(node)
-    timed = {name for name in samples if name.startswith("conclave_request_duration_seconds_count")}
-    assert 'conclave_request_duration_seconds_count{service="secretsmanager",operation="ListSecrets"}' in timed
-    assert not any("DeleteSecret" in name for name in timed) and len(samples) < 1_200
+
+    def series(operation: str) -> dict[str, float]:
+        prefix, labels = "conclave_request_duration_seconds_", f'service="secretsmanager",operation="{operation}"'
+        return {name.removeprefix(prefix).replace(labels, ""): value for name, value in samples.items() if name.startswith(prefix) and labels in name}
+
+    assert series("DeleteSecret") == {"count{}": 0, "sum{}": 0, 'bucket{,le="+Inf"}': 0}
+    assert series("ListSecrets")["count{}"] == 1 and len(series("ListSecrets")) > 10
+    operation_count = sum(name.startswith("conclave_request_duration_seconds_count") for name in samples)
+    assert len(samples) < 1_200 + 3 * operation_count
 
 
 def test_the_size_of_the_trail_is_that_of_its_folder(make_node):

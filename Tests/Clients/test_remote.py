@@ -327,15 +327,12 @@ def test_refusals_are_explained_over_the_api(world):
     assert "REFUSED" in done.stdout and done.stdout == local(world.node, *command).stdout
 
 
-def test_one_caller_gets_few_heavy_calls_at_a_time(world):
+def test_one_callers_heavy_calls_wait_for_their_turn(world):
     node, greedy = world.node, user(world.node, "conclave:*")
-    with ThreadPoolExecutor(12) as pool:
-        def flood() -> bool:
-            calls = [pool.submit(call, node, greedy, "SearchAuditRecords", {"limit": 2_000}) for _ in range(11)]
-            assert call(node, world.tenant, "GetAuditCost", {}).status == 200
-            return any(b"ThrottlingException" in each.result().body for each in calls)
-
-        wait_for(flood, 20, "a throttled call")
+    with ThreadPoolExecutor(11) as pool:
+        calls = [pool.submit(call, node, greedy, "SearchAuditRecords", {"limit": 2_000}) for _ in range(11)]
+        assert call(node, world.tenant, "GetAuditCost", {}).status == 200
+        assert [each.result().status for each in calls] == [200] * 11
 
 
 def test_a_flag_wins_over_a_variable_and_the_data_directory_over_the_endpoint(world, tmp_path):

@@ -118,7 +118,7 @@ def test_a_change_ends_the_wait_and_only_that_answer_is_on_record(home, folder, 
     wait_for(lambda: waiting(home) == 0, 30, "the call of a client that has gone to end")
     (record,) = records(home, "--action", "WatchSecrets")
     assert first["ARN"] in json.dumps(record) and record["readOnly"]
-    assert not any("duration" in sample and "WatchSecrets" in sample for sample in metrics(home))
+    assert metrics(home)['conclave_request_duration_seconds_count{service="conclave",operation="WatchSecrets"}'] == 0
 
 
 def test_the_life_of_a_secret(home, folder):

@@ -27,17 +27,18 @@ package final class ClientPresence: Sendable {
     }
 
     private let state = Mutex(State())
-    private let admitLongPolls: @Sendable () -> Bool
+    private let noteLongPoll: @Sendable () -> Void
 
-    /// - Parameter admitLongPolls: Asks the server whether the connection may have long polls.
-    package init(admitLongPolls: @escaping @Sendable () -> Bool = { true }) { self.admitLongPolls = admitLongPolls }
+    /// - Parameter noteLongPoll: Tells the server that the connection has long polls.
+    package init(noteLongPoll: @escaping @Sendable () -> Void = {}) { self.noteLongPoll = noteLongPoll }
 
     /// Begins a request that waits for minutes. On the connection's event loop.
     ///
     /// - Parameter interrupt: Called when the client has gone, or the server wants to close the connection; perhaps before this returns.
-    /// - Returns: False if the server has no room for it, or the connection has one already.
+    /// - Returns: False if the connection has one already.
     package func beginLongPoll(_ interrupt: @escaping @Sendable () -> Void) -> Bool {
-        guard state.withLock({ $0.interruptLongPoll == nil }), admitLongPolls() else { return false }
+        guard state.withLock({ $0.interruptLongPoll == nil }) else { return false }
+        noteLongPoll()
         let isEnding = state.withLock { state in
             state.interruptLongPoll = interrupt
             return state.isGone || state.isDraining

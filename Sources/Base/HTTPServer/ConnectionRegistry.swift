@@ -8,7 +8,7 @@ final class ConnectionRegistry: Sendable {
         var connectionsMax: Int
         var handshakesMax: Int
         var connectionsPerAddressMax: Int?
-        var longPolls: HTTPServer.LongPollLimits
+        var longPollConnections: Int
     }
 
     /// Names one connection.
@@ -42,7 +42,7 @@ final class ConnectionRegistry: Sendable {
     /// - Returns: Nil when there is no room; the caller closes the channel then.
     func admit(_ channel: any Channel, address: String?, isHandshaking: Bool) -> Number? {
         state.withLock { state in
-            let uncounted = min(state.longPollCount, limits.longPolls.extraConnections)
+            let uncounted = min(state.longPollCount, limits.longPollConnections)
             guard !state.isStopping, state.connections.count - uncounted < limits.connectionsMax else { return nil }
             guard !isHandshaking || state.handshakeCount < limits.handshakesMax else { return nil }
             if let limit = limits.connectionsPerAddressMax, let address, state.countPerAddress[address, default: 0] >= limit { return nil }
@@ -66,15 +66,11 @@ final class ConnectionRegistry: Sendable {
     }
 
     /// Counts a connection among those with long polls, until it is closed: its client asks again after each answer.
-    ///
-    /// - Returns: False when there is no room.
-    func admitLongPolls(_ number: Number) -> Bool {
+    func noteLongPoll(_ number: Number) {
         state.withLock { state in
-            guard state.connections[number]?.hasLongPolls == false else { return true }
-            guard state.longPollCount < limits.longPolls.connectionsMax else { return false }
+            guard state.connections[number]?.hasLongPolls == false else { return }
             state.connections[number]?.hasLongPolls = true
             state.longPollCount += 1
-            return true
         }
     }
 

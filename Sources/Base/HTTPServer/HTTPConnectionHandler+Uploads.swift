@@ -19,8 +19,9 @@ extension HTTPConnectionHandler {
         let id = ids.next()
         let request = HTTPRequest(
             id: id, layout: parser.layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress, client: client, bytes: head)
-        let isSigned = responder.isSigned(request, bodyByteCount: bodyByteCount)
-        let body = Upload(byteCount: bodyByteCount, budget: uploadBudget, whenEvicted: isSigned ? nil : input.share.whenEvicted)
+        let reservation = responder.reserveUpload(request, bodyByteCount: bodyByteCount)
+        let body = Upload(byteCount: bodyByteCount, budget: uploadBudget, whenEvicted: reservation == nil ? input.share.whenEvicted : nil)
+        body.reservation = reservation
         upload = UploadingRequest(id: id, head: SecretBytes(copying: head), body: body)
     }
 

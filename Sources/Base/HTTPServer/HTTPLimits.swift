@@ -6,7 +6,7 @@ package enum HTTPLimits {
     static let requestLineBytesMax = 8_192
     /// Longest path, in bytes.
     static let pathBytesMax = 2_048
-    /// Longest header line without its line end, in bytes.
+    /// Longest header line without its line end, in bytes. `Cookie` may be longer.
     static let headerLineBytesMax = 8_192
     /// Most header fields of one request.
     static let headersMax = 100

@@ -131,15 +131,16 @@ struct HTTPRequestParser: Sendable {
     private mutating func takeHeaderLine(
         _ bytes: UnsafeMutablePointer<UInt8>, count: Int, _ takesUpload: (RawSpan) -> Bool
     ) throws(HTTPRefusal) -> Bool {
+        // Other hosts of a company's domain set cookies too, so only the limit of the whole block bounds that line.
+        func fits(_ start: Int, _ end: Int) -> Bool {
+            end - start <= HTTPLimits.headerLineBytesMax + 1
+                || UnsafeBufferPointer(start: bytes + start, count: 7).elementsEqual("cookie:".utf8) { $0 | 0x20 == $1 }
+        }
         guard let lineFeed = findLineFeed(bytes, count: count) else {
-            guard count - position <= HTTPLimits.headerLineBytesMax + 1, count - headersStart <= HTTPLimits.headerBlockBytesMax else {
-                throw .headersTooLarge
-            }
+            guard fits(position, count), count - headersStart <= HTTPLimits.headerBlockBytesMax else { throw .headersTooLarge }
             return false
         }
-        guard lineFeed - position <= HTTPLimits.headerLineBytesMax + 1, lineFeed + 1 - headersStart <= HTTPLimits.headerBlockBytesMax else {
-            throw .headersTooLarge
-        }
+        guard fits(position, lineFeed), lineFeed + 1 - headersStart <= HTTPLimits.headerBlockBytesMax else { throw .headersTooLarge }
         guard lineFeed > position, bytes[lineFeed - 1] == HTTPCharacters.carriageReturn else { throw .headerLine }
         let line = position..<lineFeed - 1
         position = lineFeed + 1

@@ -5,16 +5,6 @@ package import TLS
 
 /// A listener that answers HTTP/1.1 requests, over TLS or in the clear (the ops listener, tests). Safe from any thread.
 package final class HTTPServer: Sendable {
-    /// The room for connections whose requests wait for minutes.
-    package struct LongPollLimits: Sendable {
-        /// Most such connections.
-        package var connectionsMax = 0
-        /// So many of them do not count against ``Configuration/connectionsMax``, and need file descriptors of their own.
-        package var extraConnections = 0
-
-        package init() {}
-    }
-
     /// How a server listens, and how much it takes on.
     package struct Configuration: Sendable {
         /// Address or name to listen on.
@@ -27,7 +17,8 @@ package final class HTTPServer: Sendable {
         package var eventLoopCount = System.coreCount
         /// Most open connections. The process needs as many file descriptors, and a few more for those that are refused.
         package var connectionsMax = 10_000
-        package var longPolls = LongPollLimits()
+        /// So many connections with long polls do not count against ``connectionsMax``. They need file descriptors of their own.
+        package var longPollConnections = 0
         /// Most connections that are in their TLS handshake: it costs us more than them (threat model N5).
         package var handshakesMax = 1_000
         /// Most connections of one address. Nil for no such limit: a load balancer is one address.
@@ -71,7 +62,7 @@ package final class HTTPServer: Sendable {
         let registry = ConnectionRegistry(
             limits: ConnectionRegistry.Limits(
                 connectionsMax: configuration.connectionsMax, handshakesMax: configuration.handshakesMax,
-                connectionsPerAddressMax: configuration.connectionsPerAddressMax, longPolls: configuration.longPolls))
+                connectionsPerAddressMax: configuration.connectionsPerAddressMax, longPollConnections: configuration.longPollConnections))
         let budget = InputBudget(byteCountMax: configuration.inputBytesMax)
         let uploadBudget = InputBudget(byteCountMax: configuration.uploadBytesMax)
         let ownGroup = group == nil ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoopCount) : nil
@@ -84,7 +75,7 @@ package final class HTTPServer: Sendable {
             .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let gate = AcceptGate(connectionsMax: configuration.connectionsMax + configuration.longPolls.extraConnections)
+                    let gate = AcceptGate(connectionsMax: configuration.connectionsMax + configuration.longPollConnections)
                     try channel.pipeline.syncOperations.addHandlers(AcceptBackoffHandler(), gate)
                 }
             }
@@ -125,7 +116,7 @@ package final class HTTPServer: Sendable {
         channel.closeFuture.whenComplete { _ in registry.remove(number) }
         let pipeline = channel.pipeline.syncOperations
         if let tls { try pipeline.addHandler(TLSHandler(session: tls.current.makeServerSession(), timers: timers)) }
-        let client = ClientPresence { registry.admitLongPolls(number) }
+        let client = ClientPresence { registry.noteLongPoll(number) }
         try pipeline.addHandler(makeHandler(client) { registry.handshakeCompleted(number) })
     }
 

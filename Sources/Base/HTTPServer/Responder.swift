@@ -18,12 +18,14 @@ package protocol Responder: Sendable {
     /// - Parameter path: As it was received, percent-encoded.
     func takesUpload(at path: RawSpan) -> Bool
 
-    /// Whether a request of which only the head has arrived is known to come from somebody with a key. Asked about ``Upload``s alone.
-    func isSigned(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> Bool
+    /// Asked when the head of an ``Upload`` has arrived.
+    ///
+    /// - Returns: A reservation, which gives the body priority for memory and lives as long as the body; nil for none.
+    func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)?
 }
 
 extension Responder {
-    package func isSigned(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> Bool { false }
+    package func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)? { nil }
 }
 
 /// An answer, or the promise of one.

@@ -12,6 +12,8 @@ package final class Upload: @unchecked Sendable {
     private static let stepByteCount = 256 << 10
 
     package let byteCount: Int
+    /// See ``Responder/reserveUpload(_:bodyByteCount:)``.
+    package internal(set) var reservation: (any Sendable)?
     private let share: InputBudget.Share
     /// Addresses for the whole body, of which only the first `capacity` bytes are backed by memory. Nil once the bytes are dropped.
     private var start: UnsafeMutableRawPointer?
@@ -19,7 +21,7 @@ package final class Upload: @unchecked Sendable {
     private var receivedByteCount = 0
     private var hasher = SHA256Hasher()
 
-    /// - Parameter whenEvicted: Nil for a body that is known to be signed, which evicts others and is not evicted.
+    /// - Parameter whenEvicted: Nil for a body with a reservation, which evicts others and is not evicted.
     init(byteCount: Int, budget: InputBudget, whenEvicted: (@Sendable () -> Void)?) {
         self.byteCount = byteCount
         share = InputBudget.Share(of: budget, priority: whenEvicted == nil ? .high : .low)

@@ -15,6 +15,9 @@ struct Watched: Sendable {
         let (one, other) = (secrets.filter, parameters.filter)
         filter = ResourceFilter(names: one.names.union(other.names), prefixes: one.prefixes + other.prefixes)
     }
+
+    /// The memory that a watcher holds for this. The setting `watchers-max` limits what it holds besides, such as its connection.
+    var byteCount: Int { secrets.filter.byteCount + parameters.filter.byteCount + secrets.suffixByteCount }
 }
 
 /// What a watcher may know of a part of the log.
@@ -40,10 +43,13 @@ struct Heard: Sendable {
     static func search(
         _ watched: Watched, after position: UInt64, through end: UInt64, limit: Int, effortMax: Int, _ call: Call
     ) throws(APIError) -> Heard? {
+        // A long walk leaves out what the caller cannot read. These rights are at least as new as `end`, too.
+        let rights = effortMax == .max ? try WatchSecrets.rights(of: call) : nil
+        let reach = (secrets: rights?.secretReach, parameters: rights?.parameterReach)
         let found = try call.store.ask { store in
             (
-                try store.changes(of: watched.secrets, after: position, through: end, limit: limit, effortMax: effortMax),
-                try store.changes(of: watched.parameters, after: position, through: end, limit: limit, effortMax: effortMax)
+                try store.changes(of: watched.secrets, after: position, through: end, limit: limit, reach: reach.secrets, effortMax: effortMax),
+                try store.changes(of: watched.parameters, after: position, through: end, limit: limit, reach: reach.parameters, effortMax: effortMax)
             )
         }
         switch found {

@@ -10,10 +10,10 @@ internal import State
 /// Waits for changes of secrets and parameters, and tells of those that the caller may read: see docs/reference/watch-api.md.
 enum WatchSecrets: Operation {
     static let name = "WatchSecrets"
+    static let cost = CostClass.watch
     /// It tells nothing that the caller could not learn by polling, so it needs no Allow of its own.
     static let decidesItself = true
     static let isRecordedAsRead = true
-    static let isLongPoll = true
 
     struct Input: InputStructure {
         let secretIDs: [String]

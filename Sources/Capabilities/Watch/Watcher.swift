@@ -33,6 +33,8 @@ final class Watcher: @unchecked Sendable {
     private var timer: Scheduled<Void>?
     private var endOfPause: Scheduled<Void>?
     private var isDue = false
+    /// Whether a change that the caller may not hear of has woken it. Its searches then wait for the caller's turn, and leave the event loop alone.
+    private var hadHiddenChange = false
     private var deadline = NIODeadline.distantFuture
     private var limit = Watcher.limits.first
     /// The caller has lost its credentials. It is told when the time is up, since an error now would tell of the change that woke the call.
@@ -49,11 +51,8 @@ final class Watcher: @unchecked Sendable {
 
     /// - Throws: ThrottlingException if the node has no room for another watcher.
     func run(for wait: TimeAmount) throws(APIError) -> Reply<Heard> {
-        let poll = try LongPoll(call) { self.interrupt() }
-        guard let subscription = feed.subscribe(to: watched.filter, for: call.account, appliedIndex: applier.appliedIndex) else {
-            poll.end()
-            throw .tooManyWatchers
-        }
+        let poll = try LongPoll(call, byteCount: watched.byteCount, interrupt: { self.interrupt() }, displace: { self.displace() })
+        let subscription = feed.subscribe(to: watched.filter, appliedIndex: applier.appliedIndex)
         let promise = call.eventLoop.makePromise(of: Heard.self)
         open = (promise, poll, subscription)
         deadline = .now() + wait
@@ -76,6 +75,8 @@ final class Watcher: @unchecked Sendable {
     /// Answers now, with what the caller has heard of. From any thread.
     func interrupt() { onEventLoop { $0.answerWithoutChanges() } }
 
+    private func displace() { onEventLoop { $0.end(.failure(APIError.tooManyWatchers)) } }
+
     private func onEventLoop(_ step: @escaping @Sendable (Watcher) -> Void) {
         guard !isOver.load(ordering: .relaxed) else { return }
         call.eventLoop.execute { if self.open != nil { step(self) } }
@@ -88,12 +89,22 @@ final class Watcher: @unchecked Sendable {
         @Sendable func search(effortMax: Int) -> Result<Heard?, APIError> {
             Result { () throws(APIError) in try Heard.search(watched, after: position, through: end, limit: limit, effortMax: effortMax, call) }
         }
-        let found = search(effortMax: Self.effortMax)
+        let found = hadHiddenChange ? .success(nil) : search(effortMax: Self.effortMax)
         guard case .success(nil) = found else { return take(found, through: end, afterWakeUp) }
-        watchers.search {
-            guard !self.isOver.load(ordering: .relaxed) else { return }
-            let found = search(effortMax: .max)
-            self.onEventLoop { $0.take(found, through: end, afterWakeUp) }
+        let searched = Reply.result { [watchers] () throws(APIError) in
+            try call.offload(holding: watched.byteCount) {
+                watchers.search { self.isOver.load(ordering: .relaxed) ? .success(nil) : search(effortMax: .max) }
+            }
+        }
+        _ = searched.map { result in
+            guard self.open != nil else { return }
+            switch result {
+            case .success(let found): self.take(found, through: end, afterWakeUp)
+            case .failure(let error) where !afterWakeUp: self.end(.failure(error))
+            // An error now would tell the time of a change that may be hidden from the caller.
+            case .failure where self.isDue: self.answerWithoutChanges()
+            case .failure: self.endOfPause = call.eventLoop.scheduleTask(in: Self.pause) { self.wait() }
+            }
         }
     }
 
@@ -108,6 +119,7 @@ final class Watcher: @unchecked Sendable {
             }
             if isDue, position >= acknowledged { return answerWithoutChanges() }
             guard afterWakeUp else { return wait() }
+            hadHiddenChange = true
             endOfPause = call.eventLoop.scheduleTask(in: Self.pause) { self.wait() }
         } catch {
             refuse(error)

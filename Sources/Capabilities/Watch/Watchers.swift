@@ -16,8 +16,8 @@ final class Watchers: Component {
     private let wakeUps = Atomic<Int>(0)
     /// For how many seconds the node has waited for its read barrier; 0 while it does not wait.
     private let silentSeconds = Atomic<Int>(0)
-    /// One at a time, and apart from the workers of other calls: after the loss of a node, all its watchers come at once.
-    private let searches = DispatchQueue(label: "watch")
+    /// A search may outlast its call, and must end before the state is closed.
+    private let searches = DispatchGroup()
 
     init(feed: ChangeFeed, log: any ReplicatedLog) { (self.feed, self.log) = (feed, log) }
 
@@ -28,10 +28,14 @@ final class Watchers: Component {
     func remove(_ watcher: Watcher) { waiting.withLock { $0[ObjectIdentifier(watcher)] = nil } }
     func countWakeUp() { wakeUps.add(1, ordering: .relaxed) }
 
-    /// Runs a search that would hold an event loop for too long.
-    func search(_ job: @escaping @Sendable () -> Void) { searches.async(execute: job) }
+    /// Runs a search on this thread, where ``finishSearches()`` waits for it.
+    func search<Value>(_ job: () -> Value) -> Value {
+        searches.enter()
+        defer { searches.leave() }
+        return job()
+    }
 
-    func finishSearches() async { await withCheckedContinuation { continuation in searches.async { continuation.resume() } } }
+    func finishSearches() async { await withCheckedContinuation { continuation in searches.notify(queue: .global()) { continuation.resume() } } }
 
     /// A node that is cut off hears of no change. One read barrier for all watchers shows that, and sends them to another node.
     func everySecond() {

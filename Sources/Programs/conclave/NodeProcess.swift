@@ -124,7 +124,7 @@ struct NodeProcess {
         let ops = try await startOps(OpsResponder(health: { pages.health }, metrics: { pages.metrics }), shares)
         if let record = try await clusterRecord(node.store, with: identity, process) {
             await audit?.learnSwitch()
-            let services = makeServices(node, capabilities, audit?.recorder)
+            let services = makeServices(node, capabilities, audit?.recorder, shares)
             let housekeeping = Housekeeping { services.everySecond() }
             let member = node.member
             let tasks: [any LeaderTask] = [Migrator(logger: logger), Rekeyer(member, logger: logger), AuthorityRotator(member, logger: logger)]
@@ -145,13 +145,14 @@ struct NodeProcess {
     }
 
     /// The one ``Services`` of the node: calls, the operator's requests and the leader's tasks share its caches.
-    private func makeServices(_ node: NodeContext, _ capabilities: [any Capability], _ recorder: CallRecorder?) -> Services {
+    private func makeServices(_ node: NodeContext, _ capabilities: [any Capability], _ recorder: CallRecorder?, _ shares: OpenFileShares) -> Services
+    {
         let (log, clock) = (node.member.node, node.member.node.clock)
         let components = capabilities.flatMap { $0.makeComponents() } + [LookDesk(on: node)]
         return Services(
             state: ReplicatedState(store: node.store, log: log, applier: log.applier, components: components, logger: logger),
-            offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax, takesShortSchedules: settings.takesShortSchedules,
-            recorder: recorder, clock: { clock.now })
+            offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax, watchersMax: shares.watchers,
+            takesShortSchedules: settings.takesShortSchedules, recorder: recorder, clock: { clock.now })
     }
 
     /// - Returns: The keys, and what the audit trail shall say of how they were opened; nil when the node is to stop before.
@@ -381,7 +382,7 @@ struct NodeProcess {
         configuration.port = settings.port
         configuration.eventLoopCount = settings.eventLoopCount
         configuration.connectionsMax = shares.clients
-        configuration.longPolls = shares.watchers
+        configuration.longPollConnections = shares.watcherConnections
         return configuration
     }
 

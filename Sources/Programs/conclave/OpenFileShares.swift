@@ -1,6 +1,5 @@
 internal import FoundationEssentials
 internal import Glibc
-internal import HTTPServer
 internal import Logging
 
 /// How the files and sockets that this process may have open at once are shared out.
@@ -18,7 +17,9 @@ struct OpenFileShares {
     /// Connections of clients: as many as the settings say, or what is left for them.
     let clients: Int
     /// Watchers get the descriptors that clients leave. If those are too few, watchers may take up to half of the clients' connections.
-    private(set) var watchers = HTTPServer.LongPollLimits()
+    let watchers: Int
+    /// How many of the watchers have descriptors of their own.
+    let watcherConnections: Int
     /// Connections to the ops listener, out of the node's own share.
     let ops: Int
 
@@ -32,12 +33,12 @@ struct OpenFileShares {
         let own = min(Self.ownMax, free / 2)
         clients = max(1, min(settings.connectionsMax, free - own))
         ops = max(1, min(Self.opsMax, own / 4))
-        watchers.extraConnections = max(0, min(settings.watchersMax, free - own - clients))
-        watchers.connectionsMax = min(settings.watchersMax, watchers.extraConnections + clients / 2)
-        if watchers.connectionsMax < settings.watchersMax {
+        watcherConnections = max(0, min(settings.watchersMax, free - own - clients))
+        watchers = min(settings.watchersMax, watcherConnections + clients / 2)
+        if watchers < settings.watchersMax {
             logger.notice(
                 "watchers-max is lowered, since this process may not open enough files",
-                metadata: ["watchers_max": "\(watchers.connectionsMax)", "asked_for": "\(settings.watchersMax)", "open_files_max": "\(limit)"])
+                metadata: ["watchers_max": "\(watchers)", "asked_for": "\(settings.watchersMax)", "open_files_max": "\(limit)"])
         }
         guard clients < settings.connectionsMax else { return }
         logger.warning(

@@ -26,7 +26,7 @@ struct OpsPages: Sendable {
         var page = MetricsPage()
         page.add("conclave_build_info", .gauge, "1 for the version that runs.", [(labels: [("version", Release.version)], value: 1)])
         page.add("conclave_requests_total", .counter, "Requests of clients, by service, operation and outcome.", counters.requests)
-        page.add("conclave_request_duration_seconds", "From a request to its answer, by service and operation.", counters.durations)
+        page.add("conclave_request_duration_seconds", "From a request to its answer, by service and operation.", counters.durations, isSparse: true)
         addConsensus(to: &page)
         addDisk(to: &page)
         addClocks(to: &page)

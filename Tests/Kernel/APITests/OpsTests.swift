@@ -76,7 +76,7 @@ struct MetricsPageTests {
         let names = Conclave.services.flatMap { service in service.operations.map { "\(service.name) \($0.name)" } } + ["other other"]
         #expect(counters.requests.count == names.count * RequestCounts.Outcome.allCases.count)
         #expect(Set(counters.requests.map { "\($0.labels[0].1) \($0.labels[1].1)" }) == Set(names) && counters.requests.allSatisfy { $0.value == 0 })
-        #expect(counters.durations.isEmpty)
+        #expect(counters.durations.count == names.count && counters.durations.allSatisfy { $0.reading.count == 0 })
     }
 }
 

@@ -75,6 +75,7 @@ private final class Looks: Component {
 /// Waits until there is a secret.
 private enum AwaitSecret: API.Operation {
     static let name = "AwaitSecret"
+    static let cost = CostClass.light
 
     struct Input: InputStructure {
         let milliseconds: Int64

@@ -5,15 +5,13 @@ internal import ByteCodec
 internal import JSON
 internal import NIOCore
 internal import State
-internal import Synchronization
 
 /// The records of the caller's account on all nodes, newest first (audit.md section 3; lambda-cloudtrail-ssm-api.md section 6).
 enum LookupEvents: Operation {
     static let name = "LookupEvents"
+    static let cost = CostClass.scan
 
     private static let eventsMax = 50
-    /// Of one account at one node at a time: each may read every trail.
-    private static let callsMax = 2
     /// Then a page leaves with what it has.
     private static let patience = Duration.seconds(5)
 
@@ -72,9 +70,6 @@ enum LookupEvents: Operation {
         let positions = try positions(in: input.nextToken, scope, call)
         let limit = min(input.maxResults.map { Int($0) } ?? eventsMax, eventsMax)
         let output = call.eventLoop.makeFutureWithTask {
-            recorder.lookups.withLock { $0[call.account, default: 0] += 1 }
-            defer { recorder.lookups.withLock { $0[call.account, default: 0] -= 1 } }
-            guard recorder.lookups.withLock({ $0[call.account, default: 0] }) <= callsMax else { throw APIError.throttled }
             var search = try ClusterSearch(query, in: recorder.cluster, from: positions, pageSize: eventsMax + 1)
             var output = Output()
             let deadline = ContinuousClock.now + patience
@@ -83,7 +78,7 @@ enum LookupEvents: Operation {
                 event.viewer = call.account.description
                 if input.attribute.map(event.shows) ?? true { output.events.append(event) }
             }
-            output.silentNodes = search.failures.keys.sorted()
+            output.silentNodes = search.damaged.union(search.failures.keys).sorted()
             if !search.isAtEnd { output.nextToken = token(for: search.positions, scope, call) }
             return output
         }

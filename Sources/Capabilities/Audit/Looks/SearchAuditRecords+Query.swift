@@ -1,3 +1,4 @@
+internal import Access
 internal import AuditRecords
 internal import AuditTrail
 internal import CommandLine
@@ -77,8 +78,14 @@ extension AuditQuery {
             guard TextPattern.hasWildcard(name) || !isKey || name.count != 20 else { return require(name, in: .accessKey, .callerName) }
             // Or "a*" would match everybody's key.
             let keys = isKey || !TextPattern.hasWildcard(name) ? [(AuditField.accessKey, name)] : []
-            try require([(.callerName, name), (.role, "*:role/\(name)")] + keys)
+            try require([(.callerName, name), (.role, "*:role/\(name)")] + keys + Self.sessionNames(of: name))
         }
+    }
+
+    /// Records of release 0.9.0 have a person only under the name of their session, which replaces the characters that AWS forbids there.
+    private static func sessionNames(of name: String) -> [(field: AuditField, pattern: String)] {
+        guard !TextPattern.hasWildcard(name), let stem = Session.SignIn.stem(ofRewritten: name) else { return [] }
+        return [(.callerName, stem + String(repeating: "?", count: 12))]
     }
 
     fileprivate mutating func require(_ action: ActionName, knowing actions: [String]) throws(CommandFailure) {

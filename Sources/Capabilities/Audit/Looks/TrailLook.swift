@@ -80,8 +80,8 @@ package struct TrailGaps: Codable, Sendable {
     }
 
     mutating func add(damageOn node: UInt64) {
-        let note = "Damaged records of node \(node) are left out; 'conclave audit verify' tells more."
-        if !notes.contains(note) { notes.append(note) }
+        let reason = "some are damaged, and no sound copy of them answers; 'conclave audit verify' tells more"
+        if !missing.contains(where: { $0.node == node && $0.reason == reason }) { missing.append(Missing(node: node, reason: reason)) }
     }
 }
 
@@ -98,7 +98,7 @@ extension TrailCursor {
 }
 
 extension TrailLook {
-    package static var cost: LookCost { .heavy }
+    package static var cost: CostClass { .scan }
     package static var needsMajority: Bool { true }
 
     package func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {

@@ -23,7 +23,7 @@ struct VerifyAuditTrail: Look {
 
     static let name = "VerifyAuditTrail"
     /// The call only waits. ``SharedVerification`` limits the work.
-    static let cost = LookCost.light
+    static let cost = CostClass.status
     static let needsMajority = true
     private static let patience = Swift.Duration.seconds(5)
 

@@ -1,3 +1,4 @@
+internal import API
 internal import CommandLine
 internal import Operator
 internal import State
@@ -5,7 +6,7 @@ internal import State
 /// The schedule and its last results, for the console. Unlike `conclave operator snapshot schedule`, it does not try the snapshots' store.
 struct DescribeBackups: Look {
     static let name = "DescribeBackups"
-    static let cost = LookCost.light
+    static let cost = CostClass.status
     static let needsMajority = false
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> BackupStatus {

@@ -1,3 +1,4 @@
+internal import API
 internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
@@ -25,7 +26,7 @@ struct ListSnapshots: Look {
     }
 
     static let name = "ListSnapshots"
-    static let cost = LookCost.heavy
+    static let cost = CostClass.scan
     static let needsMajority = true
     private static let snapshotsPerPage = 1_000
 

@@ -23,6 +23,7 @@ final class ClusterDescriber: Component {
 /// Only the decision about the caller needs a majority, and as a ``StaleRead`` not even that.
 enum DescribeCluster: Operation {
     static let name = "DescribeCluster"
+    static let cost = CostClass.status
     static let isReadOnly = true
 
     struct Input: InputStructure {

@@ -10,6 +10,7 @@ internal import State
 /// CreateAccessKey: the only answer that has the secret.
 enum CreateAccessKey: IAMOperation {
     static let name = "CreateAccessKey"
+    static let cost = CostClass.light
 
     typealias Request = OptionalUserRequest
 
@@ -99,6 +100,7 @@ enum DeleteAccessKey: IAMChange {
 
 enum GetAccessKeyLastUsed: IAMOperation {
     static let name = "GetAccessKeyLastUsed"
+    static let cost = CostClass.light
     static let isReadOnly = true
 
     struct Request: IAMRequest {

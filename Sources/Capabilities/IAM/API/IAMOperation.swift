@@ -37,6 +37,7 @@ protocol IAMRead: IAMOperation {
 }
 
 extension IAMRead {
+    static var cost: CostClass { .light }
     static var isReadOnly: Bool { true }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
@@ -58,6 +59,7 @@ protocol IAMChange: IAMOperation {
 }
 
 extension IAMChange {
+    static var cost: CostClass { .light }
     static var looksAtOthers: Bool { false }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {

@@ -7,6 +7,8 @@ internal import State
 
 /// SimulatePrincipalPolicy: about a user, a group or a role.
 enum SimulatePrincipalPolicy: IAMOperation {
+    static let cost = CostClass.query
+
     typealias Input = IAMInput<Request>
     typealias Output = WrittenXML
 
@@ -34,6 +36,8 @@ enum SimulatePrincipalPolicy: IAMOperation {
 
 /// SimulateCustomPolicy: about documents, whoever has them.
 enum SimulateCustomPolicy: IAMOperation {
+    static let cost = CostClass.query
+
     typealias Input = IAMInput<Request>
     typealias Output = WrittenXML
 

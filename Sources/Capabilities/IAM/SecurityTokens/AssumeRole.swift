@@ -6,6 +6,7 @@ internal import Policies
 /// AssumeRole: credentials for a while, with the rights of a role that trusts the caller (iam-api.md 10.2).
 enum AssumeRole: Operation {
     static let name = "AssumeRole"
+    static let cost = CostClass.light
     static let decidesItself = true
 
     struct Input: InputStructure {

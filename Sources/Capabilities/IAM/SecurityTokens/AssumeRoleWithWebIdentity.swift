@@ -10,6 +10,7 @@ internal import State
 /// They have no key, so nobody signs the call: the provider has signed the token in it.
 enum AssumeRoleWithWebIdentity: Operation {
     static let name = "AssumeRoleWithWebIdentity"
+    static let cost = CostClass.light
     static let isUnsigned = true
     static let decidesItself = true
 

@@ -5,6 +5,7 @@ internal import State
 /// GetAccessKeyInfo: the account of an access key, which most ids tell by themselves, also those of keys that are gone.
 enum GetAccessKeyInfo: Operation {
     static let name = "GetAccessKeyInfo"
+    static let cost = CostClass.light
 
     struct Input: InputStructure {
         let id: String

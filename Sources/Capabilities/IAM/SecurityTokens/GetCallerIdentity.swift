@@ -5,6 +5,7 @@ internal import AuditRecords
 /// GetCallerIdentity: tells whose access key signed the call. Terraform and `aws configure` ask it first.
 enum GetCallerIdentity: Operation {
     static let name = "GetCallerIdentity"
+    static let cost = CostClass.light
     static let mayBePresigned = true
 
     struct Input: InputStructure {

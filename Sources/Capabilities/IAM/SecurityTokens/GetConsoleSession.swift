@@ -6,6 +6,7 @@ internal import AuditRecords
 /// in IAM. It needs no permission: the session can do nothing that the key could not, and ends with it.
 package enum GetConsoleSession: Operation {
     static let name = "GetConsoleSession"
+    static let cost = CostClass.light
     static let decidesItself = true
     /// So that somebody can sign in to see why there is no majority. Each later call looks at the key again.
     static let isReadOnly = true

@@ -6,6 +6,7 @@ internal import State
 /// GetFederationToken: credentials for somebody whom the caller vouches for, with a part of the caller's rights (iam-api.md 10.3).
 package enum GetFederationToken: Operation {
     package static let name = "GetFederationToken"
+    package static let cost = CostClass.light
     package static let decidesItself = true
 
     package struct Input: InputStructure {

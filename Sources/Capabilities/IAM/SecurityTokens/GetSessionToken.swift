@@ -5,6 +5,7 @@ package import AuditRecords
 /// GetSessionToken: credentials for a while, with the caller's own rights (iam-api.md 10.3). It needs no permission.
 package enum GetSessionToken: Operation {
     package static let name = "GetSessionToken"
+    package static let cost = CostClass.light
     package static let decidesItself = true
 
     package struct Input: InputStructure {

@@ -1,4 +1,5 @@
 internal import API
+internal import State
 
 extension Call {
     /// For a call that is of no use unless a function runs now.

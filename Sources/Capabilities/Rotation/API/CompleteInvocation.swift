@@ -7,6 +7,7 @@ internal import State
 /// A runner says what came of an invocation. A late or repeated report changes nothing.
 enum CompleteInvocation: Operation {
     static let name = "CompleteInvocation"
+    static let cost = CostClass.light
 
     struct Input: InputStructure {
         let id: InvocationID?
@@ -69,6 +70,7 @@ enum CompleteInvocation: Operation {
 /// A runner fetches a function's zip file, part by part.
 enum GetFunctionCode: Operation {
     static let name = "GetFunctionCode"
+    static let cost = CostClass.light
     static let isReadOnly = true
 
     struct Input: InputStructure {

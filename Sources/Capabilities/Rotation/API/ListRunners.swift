@@ -6,6 +6,7 @@ internal import State
 /// The runners of the caller's account that any node has lately heard from.
 enum ListRunners: Operation {
     static let name = "ListRunners"
+    static let cost = CostClass.status
     static let isReadOnly = true
 
     struct Input: InputStructure {

@@ -10,6 +10,7 @@ internal import State
 /// A runner asks for work of its account, and gets with each invocation the function and the credentials of its role.
 enum ReceiveInvocations: Operation {
     static let name = "ReceiveInvocations"
+    static let cost = CostClass.light
     /// A node that stops waits for its open requests.
     private static let waitSecondsMax: Int64 = 2
 

@@ -18,6 +18,7 @@ enum DescribeRotation: SecretOperation {
 /// The secrets that RotateSecret was called for, by name. It does not show what functions said: that is decided for each secret.
 enum ListRotations: Operation {
     static let name = "ListRotations"
+    static let cost = CostClass.query
     static let isReadOnly = true
 
     struct Input: InputStructure {

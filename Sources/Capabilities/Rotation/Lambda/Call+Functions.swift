@@ -23,6 +23,8 @@ struct FunctionTarget: FunctionInput {
 }
 
 extension FunctionOperation {
+    static var cost: CostClass { .light }
+
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         let name = input.target.name
         guard var arn = FunctionARN(name, of: call.account, in: call.services.scope) else { throw .invalidFunctionName(name) }

@@ -10,6 +10,7 @@ private func passing(_ key: ConditionKey) -> ContextValue? { key == .other("iam:
 /// CreateFunction (lambda-api.md 2.3).
 enum CreateFunction: FunctionOperation {
     static let name = "CreateFunction"
+    static let cost = CostClass.upload
     static let route = RESTRoute("POST", "/2015-03-31/functions", status: 201)
     static let uploadedMember: (any UploadedMember.Type)? = UploadedZip.self
 
@@ -67,6 +68,7 @@ enum CreateFunction: FunctionOperation {
 /// UpdateFunctionCode (lambda-api.md 2.5).
 enum UpdateFunctionCode: FunctionOperation {
     static let name = "UpdateFunctionCode"
+    static let cost = CostClass.upload
     static let route = RESTRoute("PUT", "/2015-03-31/functions/{FunctionName}/code")
     static let uploadedMember: (any UploadedMember.Type)? = UploadedZip.self
 

@@ -62,6 +62,7 @@ enum GetFunctionConcurrency: FunctionQuery {
 
 enum ListFunctions: RESTOperation {
     static let name = "ListFunctions"
+    static let cost = CostClass.query
     static let route = RESTRoute("GET", "/2015-03-31/functions")
     static let isReadOnly = true
     private static let pageMax = 50

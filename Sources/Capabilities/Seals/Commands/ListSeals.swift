@@ -1,3 +1,4 @@
+internal import API
 internal import Keyring
 internal import Operator
 internal import State
@@ -9,7 +10,7 @@ struct ListSeals: Look {
     }
 
     static let name = "ListSeals"
-    static let cost = LookCost.light
+    static let cost = CostClass.status
     static let needsMajority = false
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {

@@ -18,7 +18,11 @@ extension Call {
         guard !text.isEmpty else { return nil }
         let name = try? keyName(text, in: secret.account)
         let found: LoadedKey
-        do throws(APIError) { found = try key(named: text, in: secret.account) } catch {
+        do throws(APIError) {
+            found = try key(named: text, in: secret.account)
+            // That key serves parameters alone.
+            if found.id.isParameterDefault { throw APIError(key: (name ?? .key(found.id)).notFound(in: services.scope)) }
+        } catch {
             guard error.code == .kms(.notFound) else { throw error }
             let level = try store.ask { try $0.level() }
             if level < .v0_6 || text == former { return nil }

@@ -25,5 +25,7 @@ extension SecretNaming {
 }
 
 extension SecretOperation {
+    package static var cost: CostClass { .light }
+
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> { try run(input, on: call.secret, call) }
 }

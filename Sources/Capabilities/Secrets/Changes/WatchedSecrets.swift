@@ -1,5 +1,7 @@
+package import API
 package import ByteCodec
 package import LMDB
+internal import Policies
 package import State
 
 /// The secrets that somebody watches.
@@ -25,7 +27,17 @@ package struct WatchedSecrets: WatchedResources {
         SecretName(resource.name).map { StateKeys.secret(SecretKey(account: resource.account, name: $0)).array }
     }
 
-    package static func keys(startingWith prefix: ResourceKey) -> [UInt8] { StateKeys.secrets(startingWith: prefix) }
+    package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) throws -> [[UInt8]] {
+        guard let reach, let account = prefixes.first?.account else { return prefixes.map(StateKeys.secrets(startingWith:)) }
+        let query = NameQuery(account: account, prefix: prefixes.count == 1 ? prefixes[0].name : "", text: "")
+        let readable = try store.nameRanges(for: query, reach: reach).beginnings
+        return prefixes.flatMap { NameRanges(readable, under: Array($0.name.utf8)).beginnings }.map {
+            StateKeys.secrets(startingWith: ResourceKey(account: account, name: String(decoding: $0, as: UTF8.self)))
+        }
+    }
+
+    /// The memory that the suffixes hold. ``ResourceFilter/byteCount`` has the rest.
+    package var suffixByteCount: Int { suffixes.values.reduce(0) { $0 + 192 + 48 * $1.count } }
 
     package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> ChangedSecret? {
         guard let record = try store.record(row: key, in: txn) else { return nil }
@@ -66,4 +78,9 @@ extension Transition {
     }
 
     mutating func forgetExpiredRemovals(in txn: inout WriteTransaction) throws { try forgetExpiredRemovals(of: ChangedSecret.self, in: &txn) }
+}
+
+extension CallerRights {
+    /// Where the caller's own policies may let it read secrets; nil for everywhere.
+    package var secretReach: Set<[UInt8]>? { caller.kind == .root ? nil : policies.reach(of: .getSecretValue) }
 }

@@ -7,6 +7,7 @@ internal import Secrets
 /// BatchGetSecretValue (behaviour 3.3).
 enum BatchGetSecretValue: Operation {
     static let name = "BatchGetSecretValue"
+    static let cost = CostClass.query
     static let isReadOnly = true
 
     /// Most ids of one call, and most secrets of one page of the form with Filters; the default as well.
@@ -74,7 +75,7 @@ enum BatchGetSecretValue: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try batch(input, call).flatMap { batch throws(APIError) in
             guard batch.capacityHint > shortAnswerByteCountMax else { return .now(batch.encoded) }
-            return try call.offload { batch.encoded }
+            return try call.offload(holding: batch.capacityHint) { batch.encoded }
         }
     }
 

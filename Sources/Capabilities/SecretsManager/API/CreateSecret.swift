@@ -11,6 +11,7 @@ internal import State
 /// CreateSecret (behaviour 3.1).
 enum CreateSecret: Operation {
     static let name = "CreateSecret"
+    static let cost = CostClass.light
 
     struct Input: InputStructure {
         let name: String

@@ -5,6 +5,7 @@ internal import JSON
 /// GetRandomPassword (behaviour 3.17). Touches no secret.
 enum GetRandomPassword: Operation {
     static let name = "GetRandomPassword"
+    static let cost = CostClass.light
 
     /// The service's default, in characters.
     static let lengthDefault: Int64 = 32

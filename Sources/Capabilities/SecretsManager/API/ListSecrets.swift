@@ -30,6 +30,7 @@ enum SortOrder: String, CaseIterable, Sendable {
 /// ListSecrets (behaviour 3.4).
 enum ListSecrets: Operation {
     static let name = "ListSecrets"
+    static let cost = CostClass.query
     static let isReadOnly = true
 
     /// Secrets of one page, if the caller names no number. AWS's is not known; the most that may be named.
@@ -97,7 +98,7 @@ enum ListSecrets: Operation {
                 nextToken: page.nextToken)
             let tagByteCount = page.records.lazy.flatMap { $0.tags ?? [] }.reduce(0) { $0 + $1.key.rawValue.utf8.count + $1.value.utf8.count }
             guard tagByteCount > tagBytesOnLoopMax else { return .now(listing.encoded) }
-            return try call.offload { listing.encoded }
+            return try call.offload(holding: tagByteCount + page.records.count * 4_096) { listing.encoded }
         }
     }
 

@@ -8,16 +8,17 @@ internal import Secrets
 internal import State
 
 extension Service {
-    /// This capability's part of the service `conclave`.
+    /// This capability's part of the service `conclave`. `Text` is never recorded: people search for values that have leaked.
     static let conclaveSearch = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchSecrets.self], writes: .behindBarrier,
-        recorded: RecordedParameters("Counts Folders IncludePlannedDeletion MaxResults Names Prefix Text"), secretMembers: Shapes.secretMembers,
+        recorded: RecordedParameters("Counts Folders IncludePlannedDeletion MaxResults Names Prefix"), secretMembers: Shapes.secretMembers,
         components: secretComponents)
 }
 
 /// Finds secrets by any part of their names. It needs no right of its own, and shows only the secrets that the caller may describe.
 package enum SearchSecrets: Operation {
     package static let name = "SearchSecrets"
+    package static let cost = CostClass.query
     package static let isReadOnly = true
     package static let isRecordedAsRead = true
     package static let decidesItself = true
@@ -68,7 +69,7 @@ package enum SearchSecrets: Operation {
             let count = page.records.count + page.folders.count
             if count > 0 { call.state.audit?.add { $0.add(.detail, foundDetail + "\(count)") } }
             let nextToken = page.next.map { tokens.token(cursor: $0, scope, now: call.now) }
-            return try call.offload { try answer(page, nextToken: nextToken, input, call) }
+            return try call.offload(holding: page.byteCount) { try answer(page, nextToken: nextToken, input, call) }
         }
     }
 

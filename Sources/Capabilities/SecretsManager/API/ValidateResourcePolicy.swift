@@ -7,6 +7,7 @@ internal import Secrets
 /// the caller from ever changing it, gets an entry in ValidationErrors.
 package enum ValidateResourcePolicy: Operation {
     static let name = "ValidateResourcePolicy"
+    static let cost = CostClass.light
 
     struct Input: InputStructure {
         let secretID: String?

@@ -25,12 +25,18 @@ package struct MetricsPage: Sendable {
     }
 
     /// How long things took, for each set of labels, in seconds. Nothing is written for none.
-    package mutating func add(_ name: String, _ help: String, _ samples: [(labels: [(String, String)], reading: LatencyHistogram.Reading)]) {
+    ///
+    /// - Parameter isSparse: Whether an empty histogram has only `_count`, `_sum` and the bucket `+Inf`, which saves some twenty series.
+    package mutating func add(
+        _ name: String, _ help: String, _ samples: [(labels: [(String, String)], reading: LatencyHistogram.Reading)], isSparse: Bool = false
+    ) {
         guard !samples.isEmpty else { return }
         head(name, .histogram, help)
         for (labels, reading) in samples {
             let ends = LatencyHistogram.bounds.map { "\(Self.seconds($0))" } + ["+Inf"]
-            for (end, count) in zip(ends, reading.cumulative) { line(name + "_bucket", labels + [("le", end)], count) }
+            for (end, count) in zip(ends, reading.cumulative).suffix(isSparse && reading.count == 0 ? 1 : .max) {
+                line(name + "_bucket", labels + [("le", end)], count)
+            }
             line(name + "_sum", labels, Self.seconds(reading.nanoseconds))
             line(name + "_count", labels, reading.count)
         }

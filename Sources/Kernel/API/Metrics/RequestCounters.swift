@@ -28,9 +28,9 @@ package final class RequestCounters: Sendable {
         all.filter { $0.labels[0].1 == service.name }.map { ($0.labels[1].1, $0.counts.durations.reading.count) }
     }
 
-    /// How long requests took, for the operations that were called: a histogram is some twenty series.
+    /// How long requests took, for every operation.
     package var durations: [(labels: [(String, String)], reading: LatencyHistogram.Reading)] {
-        all.map { (labels: $0.labels, reading: $0.counts.durations.reading) }.filter { $0.reading.count > 0 }
+        all.map { (labels: $0.labels, reading: $0.counts.durations.reading) }
     }
 }
 

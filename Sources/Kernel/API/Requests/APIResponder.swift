@@ -7,6 +7,7 @@ package import HTTPServer
 internal import JSON
 package import Logging
 package import NIOCore
+internal import Policies
 internal import State
 internal import Synchronization
 internal import Telemetry
@@ -61,7 +62,7 @@ package final class APIResponder: Responder {
                 call.state.audit = exchange.audit
                 guard !recorder.trail.refusesCalls else { throw .refused(.unrecorded) }
             }
-            let quota = endpoint.operation.isLongPoll ? services.longPollQuota : services.quota
+            let quota = endpoint.cost == .watch ? services.longPollQuota : services.quota
             guard quota.admits(call.principal, at: call.now) else { throw .refused(.throttled) }
             services.uses.note(call)
             if let upload = request.upload { return perform(upload, of: request, &call, exchange) }
@@ -77,15 +78,16 @@ package final class APIResponder: Responder {
         }
     }
 
-    package func isSigned(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> Bool {
-        guard let endpoint = try? router.route(head) else { return false }
+    package func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)? {
+        guard let endpoint = try? router.route(head) else { return nil }
         var layout = head.layout
         let now = services.now().millisecondsSince1970
         for hash in droppedUploads.hashes(ofByteCount: bodyByteCount) {
             layout.bodyHash = hash.bytes
-            if head.withBytes({ (try? endpoint.verifier.verify(layout, in: $0, now: now)) != nil }) { return true }
+            guard let caller = head.withBytes({ try? endpoint.verifier.verify(layout, in: $0, now: now) }) else { continue }
+            return services.admission.turnWithoutWaiting(.upload, for: Share(of: caller))
         }
-        return false
+        return nil
     }
 
     package func takesUpload(at path: RawSpan) -> Bool { router.takesUpload(at: path) }
@@ -126,7 +128,11 @@ package final class APIResponder: Responder {
         do throws(APIError) {
             guard let rest = call.endpoint.rest, let kind = rest.uploadedMember else { throw APIError.bodyTooLarge }
             guard !upload.isDropped else {
-                if let hash = request.layout.bodyHash { droppedUploads.add(Digest(bytes32: hash.span.bytes), byteCount: upload.byteCount) }
+                // Only a caller who may upload to some function gets priority for the retry.
+                let rights = try services.authorizer.rights(of: call)
+                if let hash = request.layout.bodyHash, call.principal.isRoot || !rights.policies.reach(of: call.endpoint.right).isEmpty {
+                    droppedUploads.add(Digest(bytes32: hash.span.bytes), byteCount: upload.byteCount)
+                }
                 throw APIError.noMemoryForUpload
             }
             let (member, others) = try kind.split(upload)
@@ -214,6 +220,9 @@ package final class APIResponder: Responder {
             // Wrong tries slow a connection down.
             if exchange.caller == .anonymous, response.status < 500 { response.isFromStranger = true }
             if case .refused(let error) = refusal, let cause = error.hiddenCause { tell(cause, of: exchange) }
+            if case .refused(let error) = refusal, error.code == .throttling, let caller = exchange.caller, let endpoint = exchange.endpoint {
+                services.admission.throttled.note(caller, action: endpoint.action, partition: services.scope.partition)
+            }
         }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
         record(exchange, status: response.status, error: error)
@@ -233,7 +242,7 @@ package final class APIResponder: Responder {
     /// Counts the request, and writes a line about it. Everything in that is of this server's making, so that no caller writes into the log.
     private func record(_ exchange: Exchange, status: UInt16, error: String?) {
         let taken = (NIODeadline.now() - exchange.started).nanoseconds
-        let hasWaited = exchange.isEmptyPoll || exchange.endpoint?.operation.isLongPoll == true
+        let hasWaited = exchange.isEmptyPoll || exchange.endpoint?.cost == .watch
         (exchange.endpoint?.counts ?? counters.other).count(status: status, error: error, nanoseconds: hasWaited ? nil : UInt64(taken))
         guard logger.logLevel <= .debug else { return }
         var metadata: Logger.Metadata = [

@@ -4,22 +4,39 @@ internal import HTTPServer
 internal import State
 
 /// A call that waits for minutes. Its connection does not count against those of other calls, and its caller is checked again before the answer.
+/// It is never timed, and has a ``RequestQuota`` of its own.
 package struct LongPoll: Sendable {
     private let client: ClientPresence
+    private let admission: AdmissionControl
+    private let share: Share
+    private let number: UInt64
 
     /// Call ``end()`` when the call is answered.
     ///
-    /// - Parameter interrupt: Called once when the answer is due at once: the client has gone, or the node closes the connection.
-    /// - Throws: ThrottlingException if the node has too many such calls, or the connection has one already.
-    package init(_ call: Call, interrupt: @escaping @Sendable () -> Void) throws(APIError) {
+    /// - Parameters:
+    ///   - byteCount: The memory that the call holds for its input.
+    ///   - interrupt: Called when the answer is due at once: the client has gone, or the node closes the connection.
+    ///   - displace: Called when a caller with a smaller share needs the room. The call must then fail with ``APIError/tooManyWatchers``.
+    /// - Throws: ThrottlingException if the node is full and the caller has the largest share, or the connection has a long poll already.
+    package init(
+        _ call: Call, byteCount: Int, interrupt: @escaping @Sendable () -> Void, displace: @escaping @Sendable () -> Void
+    ) throws(APIError) {
         guard call.principal.session == nil || call.sessionToken != nil else {
             throw APIError(.invalidParameter, "This call cannot be presigned. Send the session token in the header X-Amz-Security-Token.")
         }
-        client = call.client
-        guard client.beginLongPoll(interrupt) else { throw .tooManyWatchers }
+        (client, admission, share) = (call.client, call.services.admission, Share(of: call.principal))
+        guard let number = admission.enqueue(.watch, for: share, byteCount: byteCount, { _ in displace() }) else { throw .tooManyWatchers }
+        self.number = number
+        guard client.beginLongPoll(interrupt) else {
+            admission.cancel(number, .watch, of: share)
+            throw .tooManyWatchers
+        }
     }
 
-    package func end() { client.endLongPoll() }
+    package func end() {
+        client.endLongPoll()
+        admission.cancel(number, .watch, of: share)
+    }
 
     /// Checks that the caller's session still counts. ``Authorizer/rights(of:)`` tells whether its key, user or role does.
     ///

@@ -29,6 +29,11 @@ package struct Call: Sendable {
     var client: ClientPresence { facts.client }
     /// Of a ``LongPoll`` only, which checks it again.
     var sessionToken: String? { facts.sessionToken }
+    var bodyByteCount: Int { facts.body.byteCount }
+    /// 0 unless the body is an `Upload`.
+    var uploadByteCount: Int { facts.body.uploadByteCount }
+    /// Whether the upload got its turn before it arrived: see ``DroppedUploads``.
+    var hasUploadTurn: Bool { facts.body.hasUploadTurn }
 
     package var principal: Principal {
         get { facts.principal }
@@ -79,6 +84,7 @@ private final class Facts: @unchecked Sendable {
     let referer: String?
     let client: ClientPresence
     let sessionToken: String?
+    let body: (byteCount: Int, uploadByteCount: Int, hasUploadTurn: Bool)
     // No check of exclusive access at run time: they are only ever read or replaced whole.
     @exclusivity(unchecked) var principal: Principal
     @exclusivity(unchecked) var state: AccountView
@@ -96,7 +102,8 @@ private final class Facts: @unchecked Sendable {
         requestID = request.id
         source = request.remoteAddress
         client = request.client
-        sessionToken = endpoint.operation.isLongPoll ? request.header("x-amz-security-token") : nil
+        body = (request.bodyByteCount, request.upload?.byteCount ?? 0, request.upload?.reservation != nil)
+        sessionToken = endpoint.cost == .watch ? request.header("x-amz-security-token") : nil
         userAgent = request.header("user-agent")
         referer = request.header("referer")
         state = services.state.account(account, at: now, on: eventLoop)
@@ -108,6 +115,6 @@ private final class Facts: @unchecked Sendable {
         (endpoint, requestID, services, client) = (other.endpoint, other.requestID, other.services, other.client)
         (staleRead, source, userAgent, referer) = (other.staleRead, other.source, other.userAgent, other.referer)
         (sessionToken, principal, state, resource) = (other.sessionToken, other.principal, other.state, other.resource)
-        uploadedMember = other.uploadedMember
+        (body, uploadedMember) = (other.body, other.uploadedMember)
     }
 }

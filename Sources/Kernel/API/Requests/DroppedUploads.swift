@@ -4,7 +4,7 @@ internal import Synchronization
 /// The hashes of the last ``Upload``s that were signed and found no memory. Safe from any thread.
 ///
 /// A signature covers the hash of the body, which clients do not send. But a retry has the same body, so its signature can be checked as soon as
-/// its head is there. It then takes its memory from uploads that have proved nothing.
+/// its head is there. If its caller gets a turn, it then takes its memory from uploads that have proved nothing.
 final class DroppedUploads: Sendable {
     private static let countMax = 64
 

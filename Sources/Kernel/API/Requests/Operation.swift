@@ -6,7 +6,8 @@ package import Policies
 /// One operation of a service, described once: name, input, what it touches, rules and output. To add one, write a type that conforms and
 /// name it in its ``Service``.
 ///
-/// It must say what it touches. The defaults are those of a signed write that the ``Authorizer`` decides and that always gets its record.
+/// It must say what it touches and what it costs. The defaults are those of a signed write that the ``Authorizer`` decides and that
+/// always gets its record.
 package protocol Operation: SendableMetatype {
     associatedtype Input: InputStructure
     associatedtype Output: Sendable
@@ -69,8 +70,8 @@ package protocol Operation: SendableMetatype {
     /// Whether this answer says no more than that there is no work. Such a call is counted, but neither timed nor put on record.
     static func isEmptyPoll(_ answer: ByteBuffer) -> Bool
 
-    /// Whether its calls are ``LongPoll``s. They are never timed, and have a ``RequestQuota`` of their own.
-    static var isLongPoll: Bool { get }
+    /// Which queue of ``AdmissionControl`` its calls wait in, after the ``Authorizer`` has allowed them.
+    static var cost: CostClass { get }
 }
 
 extension Operation {
@@ -86,7 +87,6 @@ extension Operation {
     package static func finish(_ record: inout AuditFields) {}
     package static func needsNoRight(_ record: AuditFields) -> Bool { false }
     package static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { false }
-    package static var isLongPoll: Bool { false }
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { nil }
     package static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { [] }
 
@@ -117,7 +117,9 @@ extension Operation {
         let resource = try resource(of: input, call)
         call.state.audit?.add { call.services.recordedParameters.add(members.taken ?? [], to: &$0) }
         return PreparedCall(resource: resource, condition: { condition($0, of: input) }, alsoNeeds: alsoNeeds(input, call)) {
-            call throws(APIError) in try answer(input, call)
+            call throws(APIError) in
+            guard call.needsTurn else { return try answer(input, call) }
+            return try call.inTurn { () throws(APIError) in try answer(input, call) }
         }
     }
 }

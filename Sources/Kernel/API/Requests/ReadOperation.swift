@@ -14,6 +14,7 @@ package protocol ReadOperation: Operation where Output == ByteBuffer {
 }
 
 extension ReadOperation {
+    package static var cost: CostClass { .light }
     package static var isReadOnly: Bool { true }
     package static var decidesItself: Bool { true }
 

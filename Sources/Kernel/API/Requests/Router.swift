@@ -21,9 +21,11 @@ package final class Endpoint: Sendable {
     let auditFields: AuditFields
     /// Whether the operation is a ``ReadOperation``.
     let isSynchronousRead: Bool
+    let cost: CostClass
 
     init(_ service: Service, _ operation: any Operation.Type, _ verifier: RequestVerifier, _ counts: RequestCounts) {
         isSynchronousRead = operation is any ReadOperation.Type
+        cost = operation.cost
         self.service = service
         self.operation = operation
         self.verifier = verifier

@@ -9,7 +9,7 @@ package final class Services: Sendable {
     /// The services of all capabilities.
     package let offered: [Service]
     let recordedParameters: RecordedParameters
-    let workers = Workers()
+    package let admission: AdmissionControl
     package let pageTokens: PageTokens
     package let sessionKeys: SessionKeyDirectory
     package let identities: IdentityDirectory
@@ -26,10 +26,11 @@ package final class Services: Sendable {
 
     /// - Parameters:
     ///   - requestsPerSecondMax: Of each user and role; 0 for no limit.
+    ///   - watchersMax: Of all callers together.
     ///   - clock: The wall clock.
     package init(
-        state: ReplicatedState, offering offered: [Service], requestsPerSecondMax: Int = 0, takesShortSchedules: Bool = false,
-        recorder: CallRecorder? = nil, clock: @escaping @Sendable () -> Timestamp
+        state: ReplicatedState, offering offered: [Service], requestsPerSecondMax: Int = 0, watchersMax: Int = 20_000,
+        takesShortSchedules: Bool = false, recorder: CallRecorder? = nil, clock: @escaping @Sendable () -> Timestamp
     ) {
         for refusal in state.store.schema.refusals { precondition(refusal is any APIRefusal.Type, "\(refusal) must conform to APIRefusal") }
         for service in offered {
@@ -42,6 +43,7 @@ package final class Services: Sendable {
         authorizer = Authorizer(
             directory: identities, applier: state.applier, claimedSessions: state.components(of: (any ClaimedSessions).self).first)
         changes = ChangeQueue(journal: state.store.journal)
+        admission = AdmissionControl(watchersMax: watchersMax)
         quota = RequestQuota(perSecondMax: requestsPerSecondMax)
         longPollQuota = RequestQuota(perSecondMax: requestsPerSecondMax)
         uses = UseRecorder(state, identities)
@@ -56,6 +58,7 @@ package final class Services: Sendable {
     package func everySecond() {
         for component in state.components { component.everySecond() }
         uses.flush(at: now())
+        admission.everySecond()
     }
 
     /// The node's wall clock.

@@ -37,7 +37,9 @@ package final class SiteResponder: Responder {
         return api.respond(to: request, on: eventLoop)
     }
 
-    package func isSigned(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> Bool { api.isSigned(head, bodyByteCount: bodyByteCount) }
+    package func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)? {
+        api.reserveUpload(head, bodyByteCount: bodyByteCount)
+    }
 
     package func takesUpload(at path: RawSpan) -> Bool { api.takesUpload(at: path) }
 

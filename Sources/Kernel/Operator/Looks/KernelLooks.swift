@@ -9,7 +9,7 @@ package enum KernelLooks {
 /// What `conclave cluster status` shows. Its right has the reach of DescribeCluster's.
 struct GetClusterStatus: Look {
     static let name = "GetClusterStatus"
-    static let cost = LookCost.light
+    static let cost = CostClass.status
     static let needsMajority = false
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> ClusterStatus {

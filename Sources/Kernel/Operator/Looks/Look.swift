@@ -1,3 +1,5 @@
+package import API
+
 /// A question that changes nothing, and that a command may ask on the admin socket or over the API.
 ///
 /// Over the API it is the operation `Conclave.NAME` under the right `conclave:NAME`, and its members are the input, as JSON in snake case.
@@ -7,7 +9,8 @@ package protocol Look: Codable, Sendable {
     associatedtype Answer: Codable, Sendable
 
     static var name: String { get }
-    static var cost: LookCost { get }
+    /// `status` or `scan`.
+    static var cost: CostClass { get }
     /// If false, callers may ask for a stale read, and commands do so when the cluster has no majority.
     static var needsMajority: Bool { get }
 
@@ -25,18 +28,4 @@ package protocol Look: Codable, Sendable {
 /// A page whose last member is `"waiting":true` says only that there is no news, and gets no audit record.
 package protocol PagedAnswer {
     var nextToken: String? { get set }
-}
-
-/// Decides how many calls a node answers at a time. It refuses the others with ThrottlingException.
-package enum LookCost: Sendable {
-    case light
-    /// It reads files, or many rows.
-    case heavy
-
-    var callsMax: (ofCaller: Int, ofAccount: Int, ofNode: Int) {
-        switch self {
-        case .light: (8, 16, 256)
-        case .heavy: (2, 4, 16)
-        }
-    }
 }

@@ -25,6 +25,7 @@ private enum LookOperation<Question: Look>: Operation {
     static var name: String { Question.name }
     static var isReadOnly: Bool { !Question.needsMajority }
     static var isRecordedAsRead: Bool { true }
+    static var cost: CostClass { Question.cost }
 
     private static var tokenName: String { "next_token" }
     private static var questionByteCountMax: Int { 16 << 10 }
@@ -63,12 +64,10 @@ private enum LookOperation<Question: Look>: Operation {
         let question = try question(in: input.json(cursor: cursor), with: [])
         return try call.read { try $0.clusterAccount() }.flatMap { clusterAccount in
             let answer = call.eventLoop.makeFutureWithTask {
-                try await desk.admitting(call, cost: Question.cost) {
-                    let answer = try await Self.answer(question, for: Viewer(call: call, seesCluster: clusterAccount == call.account), on: desk.node)
-                    guard var page = answer as? any PagedAnswer & Encodable else { return JSONText.bytes(answer) }
-                    page.nextToken = page.nextToken.map { tokens.token(hiding: $0, scope, now: call.now) }
-                    return JSONText.bytes(page)
-                }
+                let answer = try await Self.answer(question, for: Viewer(call: call, seesCluster: clusterAccount == call.account), on: desk.node)
+                guard var page = answer as? any PagedAnswer & Encodable else { return JSONText.bytes(answer) }
+                page.nextToken = page.nextToken.map { tokens.token(hiding: $0, scope, now: call.now) }
+                return JSONText.bytes(page)
             }
             return .later(answer)
         }

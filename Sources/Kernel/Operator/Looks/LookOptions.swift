@@ -41,6 +41,16 @@ package enum Lookout: Sendable {
 
     static let answerByteCountMax = 8 << 20
 
+    /// The URL of the API, for commands in advice; nil if the node does not tell.
+    package func endpoint() -> String? {
+        switch self {
+        case .api(let client): return client.endpoint.url
+        case .node(let node):
+            guard let status = try? node.status().status else { return nil }
+            return status.nodes.first { $0.id == status.node }.map { "https://\($0.apiAddress)" }
+        }
+    }
+
     /// - Throws: ``NoNodeRuns`` or a `ClientFailure` that may pass if no node answers; else the node's refusal.
     package func ask<Question: Look>(_ question: Question) async throws -> Question.Answer {
         switch self {

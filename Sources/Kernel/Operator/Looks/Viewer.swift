@@ -1,5 +1,7 @@
 package import API
+internal import Access
 internal import NIOCore
+internal import Policies
 package import State
 
 /// Who asks a ``Look``, and so what its answer may show.
@@ -32,21 +34,50 @@ package struct Viewer: Sendable {
     }
 
     /// Whether the viewer may learn details of a resource. In the viewer's own account the policies decide, also if that is the cluster's.
-    package func mayDescribe(_ arn: String) async -> Bool {
+    package func mayDescribe(_ arn: String) async -> Bool { await describable(among: [arn]).contains(arn) }
+
+    func describable(among arns: [String]) async -> Set<String> {
+        guard let call else { return Set(arns) }
+        func isOwn(_ arn: String) -> Bool {
+            arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init) == call.account.description
+        }
+        var allowed = Set(seesCluster ? arns.filter { !isOwn($0) } : [])
+        var rest = arns.filter(isOwn)[...]
+        while !rest.isEmpty {
+            // A batch shares one read barrier, and holds the event loop only briefly.
+            let batch = rest.prefix(50)
+            rest = rest.dropFirst(batch.count)
+            let decisions = call.eventLoop.submit { batch.map { Self.right(toDescribe: $0, call).flatMap { try? Self.decide($0, call) } } }
+            for (arn, decision) in zip(batch, (try? await decisions.get()) ?? []) where (try? await decision?.value) == true { allowed.insert(arn) }
+        }
+        return allowed
+    }
+
+    /// Whether the viewer's own policies reach every resource of the kinds that these are of. False without any.
+    func mayDescribeAll(like arns: [String]) -> Bool {
+        guard let call, !call.principal.isRoot else { return true }
+        guard let arn = arns.first, let right = Self.right(toDescribe: arn, call), let rights = try? call.services.authorizer.rights(of: call),
+            let resource = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.utf8
+        else { return false }
+        let kind = resource.prefix(resource.prefix { !":/".utf8.contains($0) }.count + 1)
+        return rights.policies.isUnconditional && rights.policies.reach(of: Action(right.action)).contains { kind.starts(with: $0) }
+    }
+
+    /// For actions on no resource in particular.
+    func isAllowed(anyOf actions: [String]) -> Bool {
         guard let call else { return true }
-        guard arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init) == call.account.description else {
-            return seesCluster
-        }
-        let decision = call.eventLoop.submit { () throws -> Reply<Bool> in
-            var call = call
-            // The record of the call names no resource that its answer leaves out.
-            call.state.audit = nil
-            let kinds = call.services.state.components(of: (any DescribedResources).self)
-            guard let right = kinds.lazy.compactMap({ [call] in $0.right(toDescribe: arn, call) }).first else { return .now(false) }
-            call.resource = right.resource
-            return try call.services.authorizer.read(right.action, call) { _ in .now(true) }
-        }
-        return (try? await decision.get().value) ?? false
+        return actions.contains { (try? call.services.authorizer.check(.any, call).isAllowed(Action($0))) == true }
+    }
+
+    private static func right(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
+        call.services.state.components(of: (any DescribedResources).self).lazy.compactMap { $0.right(toDescribe: arn, call) }.first
+    }
+
+    private static func decide(_ right: (action: String, resource: Resource), _ call: Call) throws(APIError) -> Reply<Bool> {
+        var call = call
+        // The record of the call names no resource that its answer leaves out.
+        (call.state.audit, call.resource) = (nil, right.resource)
+        return try call.services.authorizer.read(right.action, call) { _ in .now(true) }
     }
 }
 

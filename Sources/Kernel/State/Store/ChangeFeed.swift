@@ -1,7 +1,7 @@
 internal import Synchronization
 
 /// The resources that somebody watches: by whole names, and by the start of names.
-package struct ResourceFilter: Sendable {
+package struct ResourceFilter: Equatable, Sendable {
     package let names: Set<ResourceKey>
     /// None begins with another one.
     package let prefixes: [ResourceKey]
@@ -11,13 +11,14 @@ package struct ResourceFilter: Sendable {
         for prefix in prefixes.sorted(by: { $0.name.utf8.count < $1.name.utf8.count }) where !shortest.contains(where: prefix.starts) {
             shortest.append(prefix)
         }
-        (self.names, self.prefixes) = (Set(names), shortest)
+        // `Set(names)` would reserve room for every repetition of a name.
+        (self.names, self.prefixes) = (names.reduce(into: []) { $0.insert($1) }, shortest)
     }
 
     package func matches(_ resource: ResourceKey) -> Bool { names.contains(resource) || prefixes.contains(where: resource.starts) }
 
-    /// About how much memory a subscription with this filter holds.
-    fileprivate var byteCount: Int { (prefixes + names).reduce(0) { $0 + $1.name.utf8.count + 256 } }
+    /// The most memory that a subscription with this filter holds: each name, its places in two filters, and its entry in the feed.
+    package var byteCount: Int { (prefixes + names).reduce(0) { $0 + 2 * $1.name.utf8.count + 384 } }
 }
 
 extension ResourceKey {
@@ -34,8 +35,6 @@ extension ResourceKey {
 package final class ChangeFeed: Sendable {
     /// The feed remembers at least so many changes, and at most twice as many.
     static let changesMin = 2_048
-    /// For the filters of all subscriptions. One account may take half of it.
-    static let byteCountMax = 128 << 20
     /// Between two calls a watcher has no subscription. So the feed goes on for so many calls of ``tick()`` without any.
     static let idleTicksMax = 60
 
@@ -53,7 +52,6 @@ package final class ChangeFeed: Sendable {
 
     private struct Subscriber {
         let filter: ResourceFilter
-        let account: AccountID
         var waiting: (position: UInt64, wake: @Sendable (News) -> Void)?
     }
 
@@ -63,8 +61,6 @@ package final class ChangeFeed: Sendable {
         var byPrefix: [ResourceKey: Set<Subscription>] = [:]
         /// For each account: the lengths of its keys in `byPrefix`, and how many keys have each.
         var prefixLengths: [AccountID: [Int: Int]] = [:]
-        var byteCount = 0
-        var byteCounts: [AccountID: Int] = [:]
         var lastNumber: UInt64 = 0
         var idleTicks = 0
         /// Oldest first.
@@ -94,6 +90,7 @@ package final class ChangeFeed: Sendable {
         }
     }
 
+    let catchUps = CatchUpCache()
     private let state = Mutex(State())
 
     // MARK: For the apply thread
@@ -126,21 +123,14 @@ package final class ChangeFeed: Sendable {
 
     // MARK: For watchers
 
-    /// - Parameters:
-    ///   - account: The watcher's own.
-    ///   - appliedIndex: The applier's. The feed has not heard of the changes from before the process began.
-    /// - Returns: Nil if the feed has no memory left for this filter.
-    package func subscribe(to filter: ResourceFilter, for account: AccountID, appliedIndex: UInt64) -> Subscription? {
-        let byteCount = filter.byteCount
-        return state.withLock { state in
-            let share = state.byteCounts[account, default: 0] + byteCount
-            guard state.byteCount + byteCount <= Self.byteCountMax, share <= Self.byteCountMax / 2 else { return nil }
-            (state.byteCount, state.byteCounts[account]) = (state.byteCount + byteCount, share)
+    /// - Parameter appliedIndex: The applier's. The feed has not heard of the changes from before the process began.
+    package func subscribe(to filter: ResourceFilter, appliedIndex: UInt64) -> Subscription {
+        state.withLock { state in
             state.start = state.start ?? max(state.lastIndex, appliedIndex)
             state.idleTicks = 0
             state.lastNumber += 1
             let subscription = Subscription(number: state.lastNumber)
-            state.subscribers[subscription] = Subscriber(filter: filter, account: account)
+            state.subscribers[subscription] = Subscriber(filter: filter)
             for name in filter.names { state.byName[name, default: []].insert(subscription) }
             for prefix in filter.prefixes {
                 if state.byPrefix[prefix] == nil { state.count(prefix, 1) }
@@ -154,9 +144,6 @@ package final class ChangeFeed: Sendable {
         // What the subscriber holds is released outside the lock.
         _ = state.withLock { state -> Subscriber? in
             guard let subscriber = state.subscribers.removeValue(forKey: subscription) else { return nil }
-            let byteCount = subscriber.filter.byteCount
-            state.byteCount -= byteCount
-            state.byteCounts[subscriber.account, default: 0] -= byteCount
             for name in subscriber.filter.names {
                 state.byName[name]?.remove(subscription)
                 if state.byName[name]?.isEmpty == true { state.byName[name] = nil }
@@ -202,6 +189,7 @@ package final class ChangeFeed: Sendable {
 
     /// Call it about once a second.
     package func tick() {
+        catchUps.removeIdle()
         state.withLock { state in
             guard state.subscribers.isEmpty, state.start != nil else { return }
             state.idleTicks += 1

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// The keys of one table that were written since its ``TableIndex`` last looked. It remembers none until the table has an index.
+/// The keys of one table that were written since each ``TableIndex`` of it was last updated. It remembers none until it has an index.
 ///
 /// In memory, and no part of the replicated state. Naming a row too many does no harm: that happens when a transaction is aborted.
 ///
@@ -10,37 +10,48 @@ package final class ChangedRows: Sendable {
     static let countMax = 65_536
 
     private struct State {
+        /// The ``RowGroup`` of the index.
+        var reader: ObjectIdentifier?
         /// Each with the log index of its last change; nil while nobody looks.
         var keys: [[UInt8]: UInt64]?
         /// Changes up to this log index may be missing from `keys`.
         var gap: UInt64? = 0
     }
 
-    private let state = Mutex(State())
+    /// One for each index. The first has no reader, and is what a new index starts with.
+    private let states = Mutex([State()])
 
     /// The entry at `index` writes or deletes the row, or changes another row that decides its groups.
     package func note(_ key: RawSpan, at index: UInt64) {
-        state.withLock { state in
-            guard let count = state.keys?.count, count < Self.countMax else {
-                (state.keys, state.gap) = (nil, index)
-                return
+        states.withLock { states in
+            for place in states.indices {
+                guard let count = states[place].keys?.count, count < Self.countMax else {
+                    states[place].keys = nil
+                    states[place].gap = index
+                    continue
+                }
+                states[place].keys?[key.withUnsafeBytes { [UInt8]($0) }] = index
             }
-            state.keys?[key.withUnsafeBytes { [UInt8]($0) }] = index
         }
     }
 
     /// Any row may differ in the state of that index.
-    func noteAll(at index: UInt64) { state.withLock { $0 = State(keys: nil, gap: index) } }
+    func noteAll(at index: UInt64) { states.withLock { $0 = [State(reader: nil, keys: nil, gap: index)] } }
 
     /// The rows to read again in the state that is committed up to `index`. Changes beyond that index are named next time, too.
     ///
     /// - Returns: Nil for all rows.
-    func take(through index: UInt64) -> [[UInt8]]? {
-        state.withLock { state in
-            let keys = state.keys ?? [:]
-            state.keys = keys.filter { $0.value > index }
-            guard let gap = state.gap else { return Array(keys.keys) }
-            if gap <= index { state.gap = nil }
+    func take(through index: UInt64, for reader: ObjectIdentifier = ObjectIdentifier(Never.self)) -> [[UInt8]]? {
+        states.withLock { states -> [[UInt8]]? in
+            let place = states.firstIndex { $0.reader == reader } ?? states.count
+            if place == states.count {
+                let gap = states[0].gap
+                states.append(State(reader: reader, keys: nil, gap: gap))
+            }
+            let keys = states[place].keys ?? [:]
+            states[place].keys = keys.filter { $0.value > index }
+            guard let gap = states[place].gap else { return Array(keys.keys) }
+            if gap <= index { states[place].gap = nil }
             return nil
         }
     }

@@ -6,8 +6,8 @@ package final class StateTable: Sendable {
     package let name: String
     package let raw: RawTable
     package let changedRows = ChangedRows()
-    /// Its ``TableIndex``, once somebody has asked for one.
-    let index = Mutex<(any Sendable)?>(nil)
+    /// A ``TableIndex`` for each type of ``RowGroup`` that has been used.
+    let indexes = Mutex<[ObjectIdentifier: any Sendable]>([:])
 
     init(name: String, raw: RawTable) { (self.name, self.raw) = (name, raw) }
 }

@@ -1,7 +1,7 @@
 package import LMDB
 import Synchronization
 
-/// Sorts the rows of one table into groups, such as "failing rotations of this account". A table has at most one such type.
+/// Sorts the rows of one table into groups, such as "failing rotations of this account".
 package protocol RowGroup: Hashable, Sendable {
     static var table: TableDescription { get }
 
@@ -37,7 +37,8 @@ package struct TableIndex<Group: RowGroup>: Sendable {
     package func time(of key: [UInt8], in group: Group) -> Timestamp? { groupsByRow[key]?.first { $0.group == group }?.time }
 
     fileprivate mutating func update(_ table: StateTable, of store: StateStore, _ txn: borrowing ReadTransaction) throws {
-        guard let keys = table.changedRows.take(through: try store.position(in: txn).appliedIndex) else { return try load(table, of: store, txn) }
+        let changed = table.changedRows.take(through: try store.position(in: txn).appliedIndex, for: ObjectIdentifier(Group.self))
+        guard let keys = changed else { return try load(table, of: store, txn) }
         for key in keys {
             readCount += 1
             var groups: [Group: Timestamp] = [:]
@@ -96,11 +97,11 @@ extension StateStore {
         _: Group.Type, _ body: (TableIndex<Group>, borrowing ReadTransaction) throws -> Result
     ) throws -> Result {
         let table = tables[Group.table]
-        return try table.index.withLock { kept in
-            precondition(kept == nil || kept is TableIndex<Group>, "the table '\(table.name)' has an index of another type")
+        let id = ObjectIdentifier(Group.self)
+        return try table.indexes.withLock { kept in
             // Out of its box, so that a change copies nothing.
-            var index = kept.take() as? TableIndex<Group> ?? TableIndex()
-            defer { kept = index }
+            var index = kept.removeValue(forKey: id) as? TableIndex<Group> ?? TableIndex()
+            defer { kept[id] = index }
             return try environment.read { txn in
                 do { try index.update(table, of: self, txn) } catch {
                     table.changedRows.noteAll(at: (try? position(in: txn).appliedIndex) ?? 0)

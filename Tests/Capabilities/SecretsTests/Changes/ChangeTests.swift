@@ -27,7 +27,7 @@ struct ChangeTests {
 
     @Test("each secret comes once, in the order of its last change, with and without the feed", arguments: [false, true])
     func order(hasFeed: Bool) throws {
-        if hasFeed { _ = fixture.store.changeFeed.subscribe(to: watched().filter, for: StoreFixture.account, appliedIndex: 0) }
+        if hasFeed { _ = fixture.store.changeFeed.subscribe(to: watched().filter, appliedIndex: 0) }
         for name in ["a/1", "a/2", "a/3", "a/4", "b"] { _ = try fixture.create(name, token: "v1") }
         let start = fixture.index
         _ = try fixture.put("a/3", "v2")
@@ -44,6 +44,33 @@ struct ChangeTests {
         let whole = SecretAddress(key: SecretAddress.of("a/2").key, suffix: SecretReference.of("a/2").suffix)
         #expect(try names(watched([whole], prefixes: []), after: start)?.names == ["-a/2"])
         #expect(try fixture.store.changes(of: folder, after: start, through: fixture.index, limit: 100, effortMax: 10) == .tooCostly)
+    }
+
+    @Test("later pages of a catch-up walk over no rows, and still give each secret once, at its last change")
+    func catchUp() throws {
+        for number in 0..<200 { _ = try fixture.create("s\(number)", token: "v1") }
+        var (heard, position) = try #require(try names(watched(), after: 0, limit: 2))
+        _ = try fixture.put("s2", "v2")
+        try remove("s3")
+        // Enough for two changes, and too little for a walk.
+        let page = try fixture.store.changes(of: watched(), after: position, through: fixture.index, limit: 2, effortMax: 150)
+        #expect(page != .tooCostly)
+        while position < fixture.index {
+            let page = try #require(try names(watched(), after: position, limit: 2))
+            (heard, position) = (heard + page.names, page.through)
+        }
+        #expect(heard == ["s0", "s1"] + (4..<200).map { "s\($0)" } + ["s2", "-s3"])
+    }
+
+    @Test("a walk leaves out what the caller's policies do not reach, unless a secret has a policy of its own")
+    func reach() throws {
+        for name in ["pay/a", "shop/a", "shop/b"] { _ = try fixture.create(name) }
+        try fixture.apply(.putResourcePolicy(.of("shop/b"), policy: "{}"))
+        let reach: Set = [Array("secret:pay/".utf8)]
+        guard case .found(let found, _) = try fixture.store.changes(of: watched(), after: 0, through: fixture.index, limit: 9, reach: reach) else {
+            throw StoreError.corrupted(table: "secrets")
+        }
+        #expect(found.map(\.arn.name.rawValue) == ["pay/a", "shop/b"])
     }
 
     @Test("a prefix may be longer than what a key has of a name")

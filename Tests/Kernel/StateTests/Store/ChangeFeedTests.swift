@@ -20,7 +20,7 @@ struct ChangeFeedTests {
     }
 
     private func wait(for filter: ResourceFilter) throws -> (subscription: ChangeFeed.Subscription, heard: Heard) {
-        let (subscription, heard) = (try #require(feed.subscribe(to: filter, for: StoreFixture.account, appliedIndex: 0)), Heard())
+        let (subscription, heard) = (feed.subscribe(to: filter, appliedIndex: 0), Heard())
         #expect(feed.wait(subscription, after: 0) { news in heard.news.withLock { $0.append(news) } } == nil)
         return (subscription, heard)
     }
@@ -44,7 +44,7 @@ struct ChangeFeedTests {
 
     @Test func `a change between a look and the wait is not missed`() throws {
         feed.note(key("a"), at: 7)
-        let subscription = try #require(feed.subscribe(to: filter(names: ["a"]), for: StoreFixture.account, appliedIndex: 6))
+        let subscription = feed.subscribe(to: filter(names: ["a"]), appliedIndex: 6)
         #expect(feed.wait(subscription, after: 6) { _ in } == ChangeFeed.News(quietThrough: 6, index: 7), "from before the subscription")
         feed.note(key("b"), at: 8)
         feed.note(key("a"), at: 9)
@@ -55,7 +55,7 @@ struct ChangeFeedTests {
     @Test func `the feed says what it does not remember`() throws {
         let all = filter(prefixes: [""])
         #expect(feed.changed(all, after: 0) == nil, "without a watcher")
-        let subscription = try #require(feed.subscribe(to: all, for: StoreFixture.account, appliedIndex: 0))
+        let subscription = feed.subscribe(to: all, appliedIndex: 0)
         let (half, last) = (UInt64(ChangeFeed.changesMin), UInt64(2 * ChangeFeed.changesMin + 1))
         for index in 1...last { feed.note(key("s\(index)"), at: index) }
         #expect(feed.changed(all, after: half - 1) == nil && feed.changed(all, after: half)?.count == Int(last - half))
@@ -73,12 +73,8 @@ struct ChangeFeedTests {
         #expect(feed.changed(filter(names: ["a"]), after: 99) == nil)
     }
 
-    @Test func `filters have a limit on their memory, and one account gets half of it`() throws {
-        let large = ResourceFilter(names: [], prefixes: [key(String(repeating: "a", count: ChangeFeed.byteCountMax / 16))])
-        let admitted = (0..<16).compactMap { _ in feed.subscribe(to: large, for: StoreFixture.account, appliedIndex: 0) }
-        #expect(admitted.count == 7)
-        #expect((0..<16).compactMap { _ in feed.subscribe(to: large, for: StoreFixture.otherAccount, appliedIndex: 0) }.count == 7)
-        feed.end(try #require(admitted.first))
-        #expect(feed.subscribe(to: large, for: StoreFixture.account, appliedIndex: 0) != nil)
+    @Test func `a name that is repeated takes the memory of one`() {
+        let repeated = filter(names: Array(repeating: "a", count: 1_000))
+        #expect(repeated.names.capacity < 8 && repeated.byteCount == filter(names: ["a"]).byteCount)
     }
 }

@@ -1,0 +1,271 @@
+"""Admission control: one caller's expensive calls neither exhaust a node's memory nor keep other callers out."""
+from __future__ import annotations
+
+import base64
+import json
+import random
+import resource
+import selectors
+import shlex
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+
+import pytest
+
+from support.audit import AUDITED, metrics, records
+from support.costs import MIB, signer, start_capped
+from support.findings import shown, wait_for_no_finding
+from support.functions import make_role, zipped
+from support.identities import as_somebody, document
+from support.keys import Somebody, neighbour, user
+from support.marks import LONG
+from support.node import Node, new_name
+from support.waiting import wait_for
+from support.wire import Answer, Connection
+
+pytestmark = pytest.mark.about("kernel", "watch")
+
+THROTTLED = "ThrottlingException"
+TARGET_PREFIXES = {"conclave": "Conclave", "secretsmanager": "secretsmanager", "ssm": "AmazonSSM"}
+FLOOD_THREADS_MAX = 12
+
+
+def request(node: Node, caller: Somebody, operation: str, service: str = "conclave", **members: object) -> bytes:
+    headers = [("X-Amz-Target", f"{TARGET_PREFIXES[service]}.{operation}")]
+    headers += [("X-Amz-Security-Token", caller.credentials["SessionToken"])] if "SessionToken" in caller.credentials else []
+    return node.sign(None, members, by=signer(node, caller.credentials, service), signed=headers).render()
+
+
+def watch_request(node: Node, caller: Somebody, seconds: int = 300, **members: object) -> bytes:
+    cursor = node.send(request(node, caller, "WatchSecrets", Prefixes=[""])).json["Cursor"]
+    return request(node, caller, "WatchSecrets", Cursor=cursor, WaitSeconds=seconds, **(members or {"Prefixes": [""]}))
+
+
+def upload_request(node: Node, caller: Somebody, byte_count: int) -> bytes:
+    """Replaces the code of a new function."""
+    name = new_name("function")
+    node.client(service="lambda").create_function(FunctionName=name, Role=make_role(node), Runtime="provided.al2023", Handler="run", Code={})
+    body = json.dumps({"ZipFile": base64.b64encode(zipped({"bootstrap": random.randbytes(byte_count)})).decode()}).encode()
+    path = f"/2015-03-31/functions/{name}/code"
+    return signer(node, caller.credentials, "lambda").sign(None, body, host=node.host, method="PUT", path=path, content_type=None).render()
+
+
+def outcome_of(answer: Answer) -> str:
+    return "ok" if answer.status < 300 else answer.headers.get("x-amzn-errortype", "").split(":")[0] or answer.code
+
+
+def watcher_count(node: Node) -> float:
+    return metrics(node)["conclave_watchers"]
+
+
+# ---------------------------------------------------------------- one caller floods a cost class
+
+
+class Bystander:
+    """A user who needs the node during a flood."""
+
+    def __init__(self, node: Node, of: Somebody | None = None) -> None:
+        self.node, self.caller, revoked = node, user(node, "*", of=of), user(node, of=of)
+        self.secret = self.caller.sm.create_secret(Name=new_name(), SecretString="v" * 65_536)["ARN"]
+        self.key = {"UserName": revoked.arn.split("/")[-1], "AccessKeyId": revoked.credentials["AccessKeyId"]}
+
+    def assert_is_served(self) -> None:
+        node, caller = self.node, self.caller
+        calls = {
+            "read": request(node, caller, "GetSecretValue", "secretsmanager", SecretId=self.secret),
+            "search": request(node, caller, "SearchSecrets", Text="clients"),
+            "list": request(node, caller, "DescribeParameters", "ssm"),
+            "watch": watch_request(node, caller, 0),
+            "status": request(node, caller, "GetStatus"),
+            "scan": request(node, caller, "SearchAuditRecords", limit=1),
+            "revoke": request(node, caller, "EndSignInSessions", Subject="ann"),
+        }
+        assert {name: outcome_of(node.send(call)) for name, call in calls.items()} == dict.fromkeys(calls, "ok")
+        iam = as_somebody(node, caller.credentials, "iam")
+        for status in ("Inactive", "Active"):
+            iam.update_access_key(Status=status, **self.key)
+
+
+@contextmanager
+def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[str]]:
+    """Repeats the call on each connection as soon as it is answered. Yields the counts of the outcomes once each connection has sent it."""
+    thread_count = min(connection_count, FLOOD_THREADS_MAX)
+    outcomes: Counter[str] = Counter()
+    lock, stop, started = threading.Lock(), threading.Event(), threading.Semaphore(0)
+    context, greeting = node.tls_context(), node.sign("GetRandomPassword", {}).render()
+
+    def repeat(connections: list[Connection]) -> None:
+        with selectors.DefaultSelector() as selector:
+            try:
+                for connection in connections:
+                    connection.send(call)
+                    selector.register(connection.socket, selectors.EVENT_READ, connection)
+            finally:
+                started.release()
+            while not stop.is_set():
+                for key, _ in selector.select(0.05):
+                    if stop.is_set():
+                        return
+                    answer = key.data.read_answer()
+                    with lock:
+                        outcomes[outcome_of(answer)] += 1
+                    if answer.headers.get("connection") == "close":
+                        selector.unregister(key.fileobj)
+                    else:
+                        key.data.send(call)
+
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    if files_max < 2 * connection_count:
+        pytest.skip(f"needs {2 * connection_count} open files: raise ulimit -Hn")
+    with ExitStack() as stack, ThreadPoolExecutor(thread_count) as pool:
+        connections = []
+        for _ in range(connection_count):
+            connections.append(stack.enter_context(node.connect(context=context, timeout=120)))
+            # Consumes TLS's session tickets, so that a readable socket means an answer.
+            assert connections[-1].exchange(greeting).status == 200
+        threads = [pool.submit(repeat, connections[number::thread_count]) for number in range(thread_count)]
+        try:
+            assert all(started.acquire(timeout=120) for _ in threads)
+            yield outcomes
+        finally:
+            stop.set()
+    for thread in threads:
+        thread.result()
+
+
+@dataclass
+class Load:
+    """`make` takes the node, the flooding caller and the ARN of a secret. `outcome` is that of an admitted call; None if the call only waits."""
+
+    make: Callable[[Node, Somebody, str], bytes]
+    connection_count: int
+    rights: tuple[str, ...] = ()
+    outcome: str | None = "ok"
+
+
+def missing_rights(node: Node, caller: Somebody, secret: str) -> bytes:
+    return request(node, caller, "ListMissingRights", Questions=[{"Action": "secretsmanager:GetSecretValue", "Resource": secret}] * 100)
+
+
+def backtracking_pattern(node: Node, caller: Somebody, _: str) -> bytes:
+    return request(node, caller, "PutParameter", "ssm", Name="/p", Type="String", AllowedPattern=r"(\w+\s?)*", Value="a" * 4_000 + "!")
+
+
+def watch_repeated_names(node: Node, caller: Somebody, _: str) -> bytes:
+    return watch_request(node, caller, SecretIds=["a"] * 1_000, ParameterNames=["/a"] * 1_000)
+
+
+def watch_longest_names(node: Node, caller: Somebody, _: str) -> bytes:
+    return watch_request(
+        node, caller, SecretIds=[f"{number:0512}" for number in range(1_000)], Prefixes=[f"{number:0512}" for number in range(100)],
+        ParameterNames=[f"/{number:0300}" for number in range(1_000)], ParameterPaths=[f"/{number:0900}" for number in range(100)])
+
+
+def audit_search(node: Node, caller: Somebody, _: str) -> bytes:
+    return request(node, caller, "SearchAuditRecords", action="*" * 256, limit=2_000)
+
+
+LOADS = {
+    "query": Load(missing_rights, 90),
+    "query-many-connections": Load(missing_rights, 1_000),
+    "query-pattern": Load(backtracking_pattern, 300, ("ssm:PutParameter",), "ParameterPatternMismatchException"),
+    "revocation": Load(lambda node, caller, _: request(node, caller, "EndSignInSessions", Person="a" * 255), 1_200, ("conclave:EndSignInSessions",)),
+    "watch-repeated-names": Load(watch_repeated_names, 7_000, outcome=None),
+    "watch-longest-names": Load(watch_longest_names, 400, outcome=THROTTLED),
+    "status": Load(lambda node, caller, _: request(node, caller, "GetStatus"), 1_200, ("conclave:GetStatus",)),
+    "scan": Load(audit_search, 400, ("conclave:SearchAuditRecords",)),
+    "upload": Load(lambda node, caller, _: upload_request(node, caller, 49 * MIB), 12, ("lambda:UpdateFunctionCode",)),
+    "light": Load(
+        lambda node, caller, secret: request(node, caller, "GetSecretValue", "secretsmanager", SecretId=secret), 500,
+        ("secretsmanager:GetSecretValue",)),
+}
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[] if name == "query" else [LONG]) for name in LOADS])
+def test_one_callers_flood_leaves_room_for_others(make_node, name):
+    node, load = start_capped(make_node(options=AUDITED, log_level="info")), LOADS[name]
+    bystanders = [Bystander(node), Bystander(node, of=neighbour(node))]
+    call = load.make(node, user(node, *load.rights), bystanders[0].secret)
+    with flood(node, call, load.connection_count) as outcomes:
+        def is_under_way() -> bool:
+            assert node.is_running, node.log_tail()
+            return outcomes[load.outcome] > 0 if load.outcome else watcher_count(node) == load.connection_count
+
+        wait_for(is_under_way, 60, "the flood to take effect")
+        for bystander in bystanders * 2:
+            bystander.assert_is_served()
+    # A request whose body finds no memory gets a 503.
+    assert set(outcomes) <= {load.outcome, THROTTLED, "ServiceUnavailableException"}, outcomes
+    node.still_serves()
+
+
+# ---------------------------------------------------------------- shares, the trail and the finding
+
+
+def role_sessions(node: Node, count: int) -> tuple[str, list[Somebody]]:
+    """The ARN of a new role without rights, and sessions of it with different names."""
+    trust = document("sts:AssumeRole", Principal={"AWS": node.account})
+    arn = node.client(service="iam").create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    sts = as_somebody(node, user(node, "sts:AssumeRole").credentials, "sts")
+    sessions = [sts.assume_role(RoleArn=arn, RoleSessionName=f"pod{number}") for number in range(count)]
+    return arn, [Somebody(node, session["AssumedRoleUser"]["Arn"], session["Credentials"]) for session in sessions]
+
+
+def begin_watch(node: Node, caller: Somebody, stack: ExitStack) -> Connection:
+    connection = stack.enter_context(node.connect())
+    connection.send(watch_request(node, caller))
+    return connection
+
+
+def test_a_role_may_use_all_watchers_but_has_one_share_and_its_throttled_calls_are_recorded(make_node):
+    node = make_node(options=[*AUDITED, "--watchers-max", "4"]).start()
+    (_, pods), colleague, outsider = role_sessions(node, 5), user(node), neighbour(node)
+    with ExitStack() as stack:
+        fleet = []
+        for pod in pods[:4]:
+            fleet.append(begin_watch(node, pod, stack))
+            wait_for(lambda: watcher_count(node) == len(fleet), 30, "the call to wait")
+        assert node.send(watch_request(node, pods[4])).code == THROTTLED
+
+        # Each newcomer displaces the newest watcher of the largest caller, until the shares are equal.
+        for newcomer in (colleague, outsider):
+            begin_watch(node, newcomer, stack)
+            assert fleet.pop().read_answer().code == THROTTLED
+        assert node.send(watch_request(node, colleague)).code == THROTTLED
+        assert watcher_count(node) == 4
+
+    throttled = [record["userIdentity"]["arn"] for record in records(node, "--action", "WatchSecrets") if record.get("errorCode") == THROTTLED]
+    assert throttled == [pods[4].arn, pods[3].arn, pods[2].arn, colleague.arn]
+
+
+@LONG
+def test_lasting_throttling_is_a_finding_that_names_the_caller_and_each_call_is_counted(make_node):
+    node = make_node(options=[*AUDITED, "--watchers-max", "1", "--audit-keep-bytes", str(4 << 20)]).start()
+    role, (holder, pod) = role_sessions(node, 2)
+    call, outcomes = watch_request(node, pod), []
+
+    def throttle_and_read_findings() -> list[dict]:
+        outcomes.extend(node.send(call).code for _ in range(50))
+        return shown(node, "caller-throttled")
+
+    def count_in_trail() -> int:
+        counted = sum(int(record["additionalEventData"]["count"]) for record in records(node, "--action", "RefusedRequests"))
+        return counted + sum(record.get("errorCode") == THROTTLED for record in records(node, "--action", "WatchSecrets"))
+
+    with ExitStack() as stack:
+        begin_watch(node, holder, stack)
+        wait_for(lambda: watcher_count(node) == 1, 30, "the call to wait")
+        assert throttle_and_read_findings() == []
+        (finding,) = wait_for(throttle_and_read_findings, 40, "the finding", every=0.5)
+    assert (finding["subject"], finding["severity"], set(outcomes)) == (role, "warning", {THROTTLED}) and "WatchSecrets" in finding["text"]
+    wait_for(lambda: count_in_trail() == len(outcomes), 30, "each throttled call to be in the trail", every=0.5)
+    # The search that the advice gives finds the calls of the role's sessions.
+    assert role in shlex.split(finding["advice"])
+    assert pod.arn in {record["userIdentity"].get("arn") for record in records(node, "--principal", role, "--action", "WatchSecrets")}
+    wait_for_no_finding(node, "caller-throttled")
