@@ -308,7 +308,7 @@ def test_sign_in_allows_its_issuer_for_as_long_as_somebody_needs_it(platform, ot
     issuer.document["token_endpoint"] = other.url + "/token"
     try:
         for provider in (other, issuer):
-            platform.told(*enabling(provider, "--ca-file", provider.ca_file))
+            platform.told(*enabling(provider, "--ca-file", provider.ca_file, "--force"))
             wait_for(lambda: allowed() == [provider.url], 30, "the leader's first fetch", every=0.3)  # noqa: B023 - used at once
         assert f"--allow-host {other.host}" in wait_for_finding(node, "provider-not-allowed", "sign-in")["text"]
     finally:

@@ -115,7 +115,7 @@ def test_no_link_shows_a_code(first: Node, browser: Browser) -> None:
     ({"exp": 1_000}, "not valid now"),
     ({"sub": None}, "lacks the claim sub"),
     ({"groups": None}, "The provider sent no groups"),
-    ({"groups": []}, "--groups-claim and --scope"),
+    ({"groups": []}, "--groups-claim, --scope and --userinfo"),
     ({"groups": ["payments", *map(str, range(999))]}, "sent 1000 groups"),
     ({"groups": ["payments", *map(str, range(1500))]}, "too many groups"),
     ({"groups": ["payments", *(f"{number:036}" for number in range(999))]}, "fewer groups"),

@@ -162,7 +162,7 @@ def test_without_sign_in(first: Node, provider: ScriptedProvider, browser: Brows
 
     assert described() == {"enabled": True, "publicUrl": first.endpoint, "provider": provider.host}
     session, url = sign_in(first, provider, "alice"), browser.callback_url(login.url(), "alice")
-    enable(first, provider, "--client-id", "another")
+    enable(first, provider, "--client-id", "another", "--force")
     assert_refused(browser.request(url), 400, "did not begin here")
     assert audit.told(first, "sign-in", "sessions")[0]["sessions"] == []
     audit.told(first, "sign-in", "disable")

@@ -247,7 +247,7 @@ def test_end_stops_a_person_on_every_node_with_derived_sessions_and_the_trail_na
 
     choosing, browser = Login(first), Browser(first, provider)
     page = browser.role_page(choosing.url(), listed["subject"])
-    assert audit.told(cluster.nodes[1], "sign-in", "end", email.upper()) == [{"ended_sessions": 1, "other_regions": []}]
+    assert audit.told(cluster.nodes[1], "sign-in", "end", email.upper()) == [{"ended_sessions": 1, "other_regions": [], "people": [email]}]
     for client in clients:
         client.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("x-conclave-consistency", "stale"))
     assert reads() == {GONE}
@@ -339,7 +339,7 @@ def test_a_typo_ends_no_session(first, provider):
             enable(first, provider, "--issuer", issuer)
     assert [one["issuer"] for one in audit.told(first, "provider", "list")[0]["providers"]] == [provider.url]
     typo = email.replace("example", "exmple")
-    assert audit.told(first, "sign-in", "end", typo) == [{"ended_sessions": 0, "other_regions": [], "similar_names": [email]}]
+    assert audit.told(first, "sign-in", "end", typo) == [{"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}]
     assert f"Did you mean {email}?" in conclave("sign-in", "end", typo, "--data-dir", first.data).stdout
     assert renewal(login) == "ok"
 
@@ -425,7 +425,7 @@ def test_a_following_region_signs_people_in_without_its_home_and_a_restore_reviv
         login = sign_in(away, provider, sub, role)
         assert (outcome(login.renew().client().list_secrets), len(sessions(away))) == ("ok", 1)
         assert conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", away.data).returncode == 0
-        assert audit.told(away, "sign-in", "end", sub) == [{"ended_sessions": 1, "other_regions": [HOME]}]
+        assert audit.told(away, "sign-in", "end", sub) == [{"ended_sessions": 1, "other_regions": [HOME], "people": [email]}]
         regions.restore(away, tmp_path / "snapshot")
         assert (outcome(login.client().list_secrets), renewal(login), sessions(away)) == (GONE, "TOKEN_EXPIRED", [])
         assert outcome(sign_in(away, provider, sub, role).client().list_secrets) == "ok"

@@ -5,6 +5,7 @@ internal import Identities
 internal import KMS
 internal import Policies
 internal import Secrets
+internal import SignIn
 package import State
 
 extension AccessQuestion {
@@ -19,8 +20,20 @@ extension AccessQuestion {
             try Self.require(arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init), toBe: account)
         }
         if SignInQuestion.isAsked(by: self) { return try SignInQuestion(question: self, services: services, onlyAccount: account).answer() }
+        let sessions = try AskedCaller.sessions(ofPerson: principal, services, in: account)
+        guard !sessions.isEmpty else {
+            return try await answer(for: try AskedCaller(principal, services, in: account), by: services, within: account)
+        }
+        var answers: [AccessAnswer] = []
+        for caller in sessions { answers.append(try await answer(for: caller, by: services, within: account)) }
+        let chosen = answers.firstIndex(where: \.allowed) ?? 0
+        let roles = sessions.map(\.words).joined(separator: ", ")
+        answers[chosen].notes.append("They are signed in to \(roles). This answer is for \(sessions[chosen].words).")
+        return answers[chosen]
+    }
+
+    private func answer(for caller: AskedCaller, by services: Services, within account: AccountID?) async throws -> AccessAnswer {
         let action = try AskedAction(action, on: resource, among: services.offered)
-        let caller = try AskedCaller(principal, services, in: account)
         let resource = try AskedResource(resource, for: action, by: caller, services)
         try Self.require(resource.name.account, toBe: account)
         if let answer = Self.answerWithoutPolicies(caller, action, resource) { return answer }
@@ -32,8 +45,9 @@ extension AccessQuestion {
         }
         guard answer.allowed else { return answer }
         func ask(_ otherAction: String, on text: String) async throws -> AccessAnswer {
-            try await AccessQuestion(principal: principal, action: otherAction, resource: text, context: context).answer(
-                by: services, within: account)
+            try Self.require(text.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init), toBe: account)
+            return try await AccessQuestion(principal: principal, action: otherAction, resource: text, context: context).answer(
+                for: caller, by: services, within: account)
         }
         if let counterpart = action.counterpart {
             var other = try await ask(counterpart.name, on: self.resource)
@@ -82,7 +96,7 @@ extension AccessQuestion {
         _ caller: AskedCaller, _ action: AskedAction, _ resource: AskedResource, _ services: Services, within account: AccountID?
     ) throws -> AccessAnswer {
         let notes = resource.note.map { [$0] } ?? []
-        guard let rights = CallerRights(caller.principal, in: caller.account) else {
+        guard let rights = CallerRights(caller.principal, in: caller.account, person: caller.person) else {
             throw OperatorError("a policy of \(caller.words) cannot be read, so all its calls are refused; write its policies again")
         }
         var ownToRequests: Set<ConditionKey> = []
@@ -103,13 +117,14 @@ extension AccessQuestion {
         let explanation = rights.policies.explain(
             AccessRequest(caller: rights.caller, action: action.action, resource: resource.name), resourcePolicy: resource.policy, context: value)
         let words = AccessWords(caller: caller, action: action.action, resource: resource, explanation: explanation, arn: rights.arn, value: value)
+        let slips = words.slips(try services.state.store.signInSettings())
         let isLockoutExemption = !explanation.decision.isAllowed && Authorizer.isLockoutExemption(action.action, of: caller.principal, resource.name)
         let answer = AccessAnswer(
             decision: isLockoutExemption ? .allowed : AccessAnswer.Decision(explanation.decision), principal: caller.principal.arn,
             action: action.action.name,
             resource: resource.text,
             reason: isLockoutExemption ? "The root of an account can always read and replace the policies of its secrets." : words.reason,
-            decidedBy: isLockoutExemption ? nil : words.decidedBy, changes: isLockoutExemption ? [] : words.changes, notes: notes + words.slips,
+            decidedBy: isLockoutExemption ? nil : words.decidedBy, changes: isLockoutExemption ? [] : words.changes, notes: notes + slips,
             missingContext: ownToRequests.map(\.name).sorted(), statements: explanation.statements.map(words.statement))
         if answer.allowed, let key = resource.guided?.key { return try keys.answer(answer, using: key, through: action.service) }
         guard answer.allowed, let address = resource.valueAddress else { return answer }

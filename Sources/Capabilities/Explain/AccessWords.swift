@@ -2,6 +2,7 @@ internal import Access
 internal import IAM
 internal import Identities
 internal import Policies
+internal import SignIn
 
 /// Says a decision in words, for somebody who wants another one.
 struct AccessWords {
@@ -129,17 +130,19 @@ struct AccessWords {
         case .text(let text): "In the request, \(key) is '\(text)'."
         case .texts(let texts): "In the request, \(key) is \(texts.map { "'\($0)'" }.joined(separator: ", "))."
         case .spellings(let texts): "In the request, \(key) has several spellings, with \(texts.map { "'\($0)'" }.joined(separator: " and "))."
+        case .address(let text, let isVerified): "In the request, \(key) is '\(text)'\(isVerified ? "" : ", which the provider has not verified")."
+        case .unknown: "The claim behind \(key) was unreadable or too large to keep, so it counts only for a Deny."
         case .time(let milliseconds): "In the request, \(key) is \(milliseconds / 1_000), in seconds since 1970."
         }
     }
 
     /// What does not mean what it looks like.
-    var slips: [String] {
+    func slips(_ signIn: SignInSettings?) -> [String] {
         explanation.statements.flatMap { statement in
             AskedAction.slips(in: statement).map {
                 "\(place(of: statement.reference)) names '\($0)', which is no action: check the spelling.".asSentence
             }
-                + statement.absentKeys.map {
+                + statement.absentKeys(signIn).map {
                     "\(place(of: statement.reference)) asks for '\($0)', which no request has here: check the spelling.".asSentence
                 }
         }

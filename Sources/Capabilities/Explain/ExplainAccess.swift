@@ -5,7 +5,7 @@ internal import Operator
 /// An ``AccessQuestion`` as `conclave access explain` asks it.
 struct ExplainAccess: Look {
     static let name = "ExplainAccess"
-    static let cost = LookCost.heavy
+    static let cost = CostClass.scan
     static let needsMajority = true
 
     let principal: String

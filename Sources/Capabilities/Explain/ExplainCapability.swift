@@ -1,6 +1,7 @@
 package import API
 package import ArgumentParser
 package import Operator
+internal import Processes
 package import State
 
 /// Says why a call is allowed or refused, and what would change that.
@@ -18,12 +19,13 @@ package struct ExplainCapability: Capability {
     }
 
     private let node: NodeContext
+    private let denies: DenyFindings
 
-    package init(on node: NodeContext) { self.node = node }
+    package init(on node: NodeContext) { (self.node, denies) = (node, DenyFindings(on: node)) }
 
-    package func makeComponents() -> [any Component] { [] }
+    package func makeComponents() -> [any Component] { [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denies] _ in try denies.all() }] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { [] }
+    package func findings() async throws -> [Finding] { try await blocking { try denies.all() } }
     package func close() async {}
 }

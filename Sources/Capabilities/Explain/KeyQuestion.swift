@@ -3,6 +3,7 @@ internal import Access
 internal import IAM
 internal import KMS
 internal import Keyring
+internal import Operator
 internal import Policies
 internal import Secrets
 internal import State
@@ -77,7 +78,7 @@ struct KeyQuestion {
         return allowed.refused(
             "The secret belongs to another account and has no KMS key of its own, and values under the default key are never shared.",
             "In the secret's account, make a KMS key whose policy lets the other account in, and give it to the secret: "
-                + "aws secretsmanager update-secret --secret-id \(allowed.resource) --kms-key-id KEY")
+                + AWSCommand.text("secretsmanager", "update-secret", "--secret-id", allowed.resource, "--kms-key-id", "KEY"))
     }
 
     private func answer(_ action: Action, on key: LoadedKey, _ use: KeyUse) throws -> AccessAnswer {
@@ -102,7 +103,7 @@ struct KeyQuestion {
         }
         guard answer.allowed, let failure = key.failure, Self.uses.contains(where: action.name.hasPrefix) else { return answer }
         let first = key.record.state == .disabled ? "Enable it" : "Cancel its deletion, then enable it"
-        return answer.refused("The key \(failure)", "\(first): aws kms enable-key --key-id \(key.arn)")
+        return answer.refused("The key \(failure)", "\(first): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn))
     }
 }
 

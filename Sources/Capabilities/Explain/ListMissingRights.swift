@@ -20,6 +20,7 @@ extension Service {
 /// It needs no right, since it tells only what trying would tell. Nothing relies on its answer: each real call is decided by itself.
 enum ListMissingRights: Operation {
     static let name = "ListMissingRights"
+    static let cost = CostClass.query
     static let isReadOnly = true
     static let decidesItself = true
 
@@ -46,9 +47,11 @@ enum ListMissingRights: Operation {
         try call.upToDateDirectory().flatMap { _ throws(APIError) in
             let (check, itself) = (try call.services.authorizer.check(.any, call), Action("conclave:\(name)"))
             if try check.isDenied(itself) { try check.require(itself) }
-            let caller = try OwnRights(of: call)
             return try call.offload {
-                let answers = try input.questions.map { try answer($0, caller) }
+                let answers = try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
+                    let caller = try OwnRights(of: call, rights)
+                    do { return try input.questions.map { try answer($0, caller) } } catch { throw APIError(error) }
+                }
                 return PlainOutput { $0.member("Answers", objects: answers) }.encoded
             }
         }
@@ -78,9 +81,9 @@ private struct OwnRights: Sendable {
     private let rights: CallerRights
     private let asked: AskedCaller
 
-    init(of call: Call) throws(APIError) {
+    init(of call: Call, _ rights: CallerRights) throws(APIError) {
         guard let account = try call.services.identities.current(call.account) else { throw .unrecognizedClient }
-        (self.call, rights, asked) = (call, try call.services.authorizer.rights(of: call), AskedCaller(of: call, in: account))
+        (self.call, self.rights, asked) = (call, rights, AskedCaller(of: call, in: account))
     }
 
     /// - Returns: Nil if the call may be allowed.

@@ -1,5 +1,6 @@
 internal import API
 internal import Access
+internal import CommandLine
 internal import Operator
 internal import Policies
 internal import SignIn
@@ -27,8 +28,8 @@ struct SignInQuestion {
         var answer = AccessAnswer(
             decision: .implicitDeny, principal: question.principal, action: "SignIn", resource: admission.role.arn, reason: "", notes: [note])
         let grant =
-            "Admit them: conclave sign-in grant --role \(admission.role.name) "
-            + (person.groups.isEmpty ? person.email.map { "--email \($0)" } ?? "--group GROUP" : "--group GROUP")
+            "Admit them, with a key of account \(admission.role.account): conclave sign-in grant --role \(admission.role.name.asShellWord) "
+            + (person.groups.isEmpty ? person.email.map { "--email \($0.asShellWord)" } ?? "--group GROUP" : "--group GROUP")
         guard admission.isListed else { return answer.refused("The provider's token lists other roles.", "List this role at the provider.") }
         guard let trust = admission.trust else {
             return answer.refused("No Allow in \(Self.policyWords) requires conclave:SignIn, so nobody can sign in to the role.", grant)
@@ -67,8 +68,7 @@ struct SignInQuestion {
     /// What the provider said at their last sign-in, or else what the name itself tells.
     private func person(_ settings: SignInSettings) throws -> (Person, note: String) {
         let (name, now) = (question.principal, services.now())
-        let sessions = try services.state.store.signIns(at: now) { $0.person.isCalled(name) && [nil, $0.role.account].contains(onlyAccount) }
-        if let last = sessions.max(by: { $0.startedAt < $1.startedAt }) {
+        if let last = try services.signIns(of: name, in: onlyAccount).first {
             return (last.person, "Groups and other claims are those of their newest session.")
         }
         var token: [String: Claims.Value] = ["sub": .one(name), "aud": .one(settings.clientId), "email": .one(name), "email_verified": .one("true")]

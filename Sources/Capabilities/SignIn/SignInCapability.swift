@@ -3,6 +3,7 @@ package import ArgumentParser
 package import Operator
 internal import Providers
 package import State
+internal import Synchronization
 
 /// People sign in with their company's OpenID Connect provider, and get a session in a role.
 package struct SignInCapability: Capability {
@@ -28,11 +29,12 @@ package struct SignInCapability: Capability {
     package func addMetrics(to page: inout MetricsPage) { site.addMetrics(to: &page) }
 
     package func findings() async throws -> [Finding] {
-        guard let settings = try node.store.signInSettings() else { return [] }
+        guard let stored = try node.store.storedSignInSettings() else { return [] }
+        let settings = stored.settings
         let providers = try node.services().state.component(IdentityProviders.self)
         do throws(ProviderFailure) {
             try providers.checkEndpoints(of: settings.issuer) { [$0.tokenEndpoint, settings.asksUserinfo ? $0.userinfoEndpoint : nil] }
-            return []
+            return site.failures.withLock { $0.findings(under: stored, at: .now) }
         } catch {
             guard error.kind == .notAllowed else { throw error }
             let advice = "Run 'conclave sign-in enable' again, with --allow-host for each other host of the provider."

@@ -31,6 +31,8 @@ package struct Quota: Sendable {
     // Characters of a document, white space not counted.
     static let policySize = Quota("PolicySize", 6_144)
     static let trustPolicySize = Quota("ACLSizePerRole", 2_048)
+    /// Of a trust policy that admits people who sign in, which lists them. AWS has no such policies.
+    static let signInTrustPolicySize = Quota("ACLSizePerRole", 32_768)
 
     // With refusals of their own.
     static let userPolicySizeMax = 2_048

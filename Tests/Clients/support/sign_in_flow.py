@@ -11,7 +11,8 @@ import pytest
 
 from support import audit
 from support.cluster import Cluster
-from support.node import Node
+from support.functions import policy
+from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.sign_in import (
     Browser,
@@ -112,3 +113,30 @@ def error_of(call: Any, *arguments: Any, **options: Any) -> tuple[int, str]:
 
 def last_index(cluster: Cluster) -> float:
     return audit.metrics(cluster.leader())["conclave_raft_commit_index"]
+
+
+def add_person(provider: ScriptedProvider, **claims: Any) -> str:
+    """Adds a person with these claims, and returns the subject."""
+    sub = new_name("sub-")[:20]
+    provider.add_person(sub, **claims)
+    return sub
+
+
+def trust_statement(provider: ScriptedProvider, condition: dict, effect: str = "Allow") -> dict:
+    principal = {"Federated": f"arn:aws:iam::{ACCOUNT}:oidc-provider/{provider.host}"}
+    return {"Effect": effect, "Principal": principal, "Action": "sts:AssumeRoleWithWebIdentity", "Condition": condition}
+
+
+def create_role(node: Node, provider: ScriptedProvider, *statements: dict) -> str:
+    """The ARN of a new role with all rights. Its trust policy admits everybody of the provider, and has `statements` too."""
+    iam, name = node.client(service="iam"), new_name("role-")
+    allow = trust_statement(provider, {"Bool": {"conclave:SignIn": "true"}, "StringLike": {f"{provider.host}:sub": "sub-*"}})
+    arn = iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(allow, *statements))["Role"]["Arn"]
+    iam.put_role_policy(RoleName=name, PolicyName="all", PolicyDocument=policy({"Effect": "Allow", "Action": "*", "Resource": "*"}))
+    return arn
+
+
+def role_page(node: Node, provider: ScriptedProvider, sub: str) -> Page:
+    """The page of roles or the refusal, in a browser with a new address."""
+    browser = Browser(node, provider, source=next(ADDRESSES))
+    return browser.request(browser.callback_url(Login(node).url(), sub))

@@ -158,6 +158,10 @@ class ScriptedProvider(Provider):
         self.userinfo: dict = {}
         # Signs in place of the published key.
         self.signer: SigningKey | None = None
+        # The client's only way to authenticate, whatever discovery lists.
+        self.registered_method: str | None = None
+        # False: takes the credentials in HTTP Basic as they are, without percent-decoding.
+        self.decodes_basic = True
         # By path: what answers in place of the provider.
         self.faults: dict[str, Callable[[], Reply]] = {}
 
@@ -211,10 +215,12 @@ class ScriptedProvider(Provider):
     def _redeem(self, form: dict, authorization: str | None) -> Reply:
         methods = self.discovery.get("token_endpoint_auth_methods_supported") or ["client_secret_basic"]
         if authorization:
-            method, client = "client_secret_basic", tuple(map(unquote, base64.b64decode(authorization.removeprefix("Basic ")).decode().split(":")))
+            text = base64.b64decode(authorization.removeprefix("Basic ")).decode()
+            method, client = "client_secret_basic", tuple(map(unquote, text.split(":")) if self.decodes_basic else text.split(":", 1))
         else:
             method, client = "client_secret_post" if "client_secret" in form else "none", (form.get("client_id"), form.get("client_secret"))
-        if method not in methods or client != (self.client_id, None if method == "none" else self.client_secret):
+        is_accepted = method in methods and self.registered_method in (None, method)
+        if not is_accepted or client != (self.client_id, None if method == "none" else self.client_secret):
             return json_reply({"error": "invalid_client"}, 401)
         asked = self._codes.pop(form["code"], None)
         if not asked or (form["redirect_uri"], challenge_of(form["code_verifier"])) != (asked["redirect_uri"], asked["code_challenge"]):

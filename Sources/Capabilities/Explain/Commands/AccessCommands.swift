@@ -44,7 +44,7 @@ struct AccessCommands: AsyncParsableCommand {
                 throw ValidationError("Give --principal, --action and --resource, or --last-denied.")
             }
             let question = ExplainAccess(principal: principal, action: action, resource: resource, context: try Self.context(facts))
-            let answer = try await options.connect().ask(question)
+            let answer = try await options.connect().explain(question)
             FileHandles.print(options.format == .json ? JSONText.line(answer) : AccessReport(answer).text)
         }
 
@@ -97,5 +97,15 @@ struct AccessReport {
             text += "\nPolicies also ask for \(keys), which only a real call has. Say what it would be: --context \(key)=VALUE\n"
         }
         return text
+    }
+}
+
+extension Lookout {
+    /// The answer, with this cluster's endpoint in the commands that it advises.
+    func explain(_ question: ExplainAccess) async throws -> AccessAnswer {
+        var answer = try await ask(question)
+        guard answer.changes.contains(where: AWSCommand.lacksEndpoint), let endpoint = endpoint() else { return answer }
+        answer.changes = answer.changes.map { AWSCommand.filled($0, endpoint: endpoint) }
+        return answer
     }
 }

@@ -53,7 +53,7 @@ struct PastRefusal: Encodable {
             principal: (isSignIn ? event.userIdentity.userName : event.userIdentity.arn) ?? event.userIdentity.principalId ?? "",
             action: isSignIn ? "SignIn" : word(after: "perform:") ?? "\(record.service ?? ""):\(record.action)",
             resource: named ?? record.secrets.first ?? record.resources.first ?? "*", context: context)
-        do { answer = try await lookout.ask(question) } catch { problem = "\(error)" }
+        do { answer = try await lookout.explain(question) } catch { problem = "\(error)" }
     }
 
     var text: String {

@@ -8,7 +8,7 @@ internal import State
 /// Who can read or change a secret, and by which statements: `conclave access who-can`.
 struct ListSecretAccess: Look {
     static let name = "ListSecretAccess"
-    static let cost = LookCost.heavy
+    static let cost = CostClass.scan
     static let needsMajority = true
     /// A page ends after the principal with which it reaches one of these limits.
     private static let (entriesMax, byteCountMax, timeMax) = (200, 1 << 20, Swift.Duration.seconds(2))

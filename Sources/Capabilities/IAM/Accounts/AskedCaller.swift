@@ -9,7 +9,9 @@ package struct AskedCaller: RequestOrigin {
     /// The name of the session when only a role is asked about.
     package static let anySession = "any-session"
 
-    package let principal: Principal
+    package private(set) var principal: Principal
+    /// Of a session that comes from a sign-in.
+    package private(set) var person: SignedInPerson?
     package let now: Timestamp
     package let region: String
     package let sourceAddress: String? = nil
@@ -31,7 +33,7 @@ package struct AskedCaller: RequestOrigin {
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map { String($0) }
         let form = OperatorError(
             "'\(arn)' is not a principal: give the ARN of a user, a role, a session in a role or the root of an account, such as "
-                + "arn:\(scope.partition):iam::123456789012:user/NAME")
+                + "arn:\(scope.partition):iam::123456789012:user/NAME, or the name of a person who is signed in")
         guard fields.count == 6, fields[0] == "arn", fields[1] == scope.partition, fields[3].isEmpty, let id = AccountID(fields[4]) else {
             throw form
         }
@@ -67,8 +69,17 @@ package struct AskedCaller: RequestOrigin {
         (principal, now, region, self.account, words, sources) = (call.principal, call.now, call.region, account, call.principal.arn, [])
     }
 
+    /// A session in a role, as that of a person who signed in.
+    package func signedIn(as person: SignedInPerson, _ signIn: Session.SignIn, _ identity: Session.WebIdentity, partition: String) -> AskedCaller {
+        guard var session = principal.session else { return self }
+        (session.signIn, session.sourceIdentity, session.webIdentity) = (signIn, signIn.person, identity)
+        var caller = self
+        (caller.principal, caller.person) = (Principal(.session(session), in: principal.account, accessKeyID: "", partition: partition), person)
+        return caller
+    }
+
     /// - Returns: Nil if no account has a user or a role of that name.
-    private static func arn(ofName name: String, _ services: Services, in only: AccountID?) throws -> String? {
+    package static func arn(ofName name: String, _ services: Services, in only: AccountID?) throws -> String? {
         var arns: [String] = []
         let partition = services.scope.partition
         for id in try only.map({ [$0] }) ?? services.identities.accountIDs() {

@@ -55,6 +55,6 @@ struct OpenRoles: RowGroup {
         return Finding(
             role.exposure.isPublic ? "role-public" : "role-open", role.exposure.isPublic ? .critical : .warning,
             subject: "arn:\(partition):iam::\(account):role\(role.path)\(role.name)", owner: .account(account), text: text,
-            advice: "aws iam update-assume-role-policy --role-name \(role.name) --policy-document file://FILE")
+            advice: AWSCommand.text(in: account, ["iam", "update-assume-role-policy", "--role-name", role.name, "--policy-document", "file://FILE"]))
     }
 }

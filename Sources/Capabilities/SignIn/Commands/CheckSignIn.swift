@@ -98,14 +98,14 @@ struct CheckSignIn: AdminRequest {
     }
 
     /// Redeems an invented code. A provider that accepts the client finds fault with the code alone.
-    private static func client(_ party: RelyingParty, _ discovery: Discovery) async -> Check {
+    static func client(_ party: RelyingParty, _ discovery: Discovery) async -> Check {
         let invented = Base64URL.encode(SecureRandom.bytes(32))
         let answer: ProviderAnswer
         do { answer = try await party.redeem(invented, verifier: invented, at: discovery) } catch {
             let refusal = FlowRefusal(error)
             return Check(name: "client", result: .failed, detail: refusal.cause ?? refusal.message)
         }
-        guard let cause = RelyingParty.refusal(answer).cause else {
+        guard case let refusal = RelyingParty.refusal(answer), refusal.reason != .expiredCode, let cause = refusal.cause else {
             return Check(name: "client", result: .ok, detail: "the provider does not refuse the client \(party.settings.clientId)")
         }
         if RelyingParty.refusesClient(answer) {

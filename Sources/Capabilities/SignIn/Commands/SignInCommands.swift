@@ -1,6 +1,8 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
+internal import JSON
 internal import Operator
 
 /// `conclave sign-in ...`.
@@ -18,7 +20,8 @@ struct SignInCommands: AsyncParsableCommand {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            try show(try node.ask(SignInRequest.disable), node) { "Sign-in is disabled. Ended \(counted(sessions: $0.endedSessions)).\n" }
+            let ended = try JSONText.value(SignInRequest.Ended.self, from: try node.ask(SignInRequest.disable))
+            show(ended, as: node.format, "Sign-in is disabled. Ended \(counted(sessions: ended.endedSessions)).\n")
         }
     }
 
@@ -26,24 +29,54 @@ struct SignInCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "end", abstract: "End a person's sessions in this region, and the sessions derived from them.",
             discussion: """
-                The person can sign in again, so disable their account at the provider first. The exit status is 0 also if they have no session.
+                The person can sign in again, so disable their account at the provider first. On a node, this ends their sessions in all accounts. \
+                From another machine it needs the right conclave:EndSignInSessions, and ends those in your account. If they have no session, it \
+                warns, and the exit status is 0.
 
                 Example:
                   conclave sign-in end alice@example.org
                 """)
 
-        @OptionGroup var node: RunningNode
-        @Argument(help: "The person's name, verified address or subject, as 'conclave sign-in sessions' shows it.")
+        @OptionGroup var options: LookOptions
+        @Argument(help: "Any name that the provider sent for the person: an address, a user name, or the subject.")
         var person: String
 
         func run() async throws {
-            try show(try node.ask(SignInRequest.end(person: person)), node) { ended in
-                let hint = ended.similarNames.map { "Did you mean \($0.joined(separator: " or ").asOneLine)?" }
-                let advice = hint ?? "'conclave sign-in sessions' lists those who have."
-                return ended.endedSessions == 0
-                    ? "Nobody called '\(person.asOneLine)' has a session in this region. \(advice)\n"
-                    : "Ended \(counted(sessions: ended.endedSessions)) of \(person.asOneLine), and all derived sessions.\n"
+            let (ended, place): (SignInRequest.Ended, String)
+            let lookout = try options.connect()
+            switch lookout {
+            case .node(let node):
+                ended = try JSONText.value(SignInRequest.Ended.self, from: try node.ask(SignInRequest.end(person: person)))
+                place = "in this region"
+            case .api(let client):
+                ended = try await endRemotely(client)
+                place = "in your account in this region"
             }
+            let (name, people) = (person.asOneLine, ended.people ?? [])
+            let who = people.isEmpty || people == [person] ? name : "\(name) (\(people.joined(separator: ", ").asOneLine))"
+            let hint = ended.similarNames.map { "Did you mean \($0.joined(separator: " or ").asOneLine)?" }
+            show(
+                ended, as: options.format,
+                ended.endedSessions == 0
+                    ? "Nobody called '\(name)' has a session \(place). \(hint ?? "'conclave sign-in sessions' lists those who have.")\n"
+                    : "Ended \(counted(sessions: ended.endedSessions)) of \(who), and all derived sessions.\n")
+            if ended.endedSessions == 0 {
+                FileHandles.say("Warning: no session was ended. If the person is signed in under another name, they still have access.")
+            } else if case .api = lookout {
+                FileHandles.say("Sessions in roles of other accounts go on. To end those too, run this command on a node.")
+            }
+        }
+
+        private func endRemotely(_ client: ReconnectingClient) async throws -> SignInRequest.Ended {
+            let request = JSONWriter.text { $0.member("Person", person) }
+            let json = try await client.call(EndSignInSessions.name, Array(request.utf8), takesStale: false)
+            let answer = try JSONReader.read(json.bytes)
+            func list(_ name: String) -> [String]? { if case .array(let values)? = answer[name] { values.compactMap(\.text) } else { nil } }
+            guard let count = answer["EndedSessions"]?.integer(in: 0...Int.max) else {
+                throw CommandFailure(description: "the answer cannot be read; run the same release of conclave as the cluster")
+            }
+            return SignInRequest.Ended(
+                endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"), people: list("People"))
         }
     }
 
@@ -53,7 +86,7 @@ struct SignInCommands: AsyncParsableCommand {
             abstract: "List who is signed in to this region.", discussion: "Example:\n  conclave sign-in sessions alice@example.org")
 
         @OptionGroup var options: LookOptions
-        @Argument(help: "Only the sessions of this person: a name, a verified address or a subject.")
+        @Argument(help: "Only the sessions of this person, by any name that the provider sent.")
         var person: String?
 
         func run() async throws {
@@ -77,10 +110,9 @@ struct SignInCommands: AsyncParsableCommand {
 
     static func counted(sessions count: Int) -> String { count == 1 ? "1 session" : "\(count) sessions" }
 
-    private static func show(_ json: SecretBytes, _ node: RunningNode, _ sentence: (SignInRequest.Ended) -> String) throws {
-        if node.format == .json { return FileHandles.print(json) }
-        let ended = try JSONText.value(SignInRequest.Ended.self, from: json)
-        FileHandles.print(sentence(ended))
+    private static func show(_ ended: SignInRequest.Ended, as format: OutputFormat, _ sentence: String) {
+        if format == .json { return FileHandles.print(JSONText.line(ended)) }
+        FileHandles.print(sentence)
         guard !ended.otherRegions.isEmpty else { return }
         FileHandles.print("Each region has its own sessions. Repeat this command on a node of: \(ended.otherRegions.joined(separator: ", "))\n")
     }

@@ -10,8 +10,8 @@ extension SignInCommands {
             commandName: "enable", abstract: "Name the OpenID Connect provider through which people sign in to this region.",
             discussion: """
                 The options replace all earlier settings. Another issuer or client ends all sessions, so the node first tests \
-                the discovery of an issuer that replaces another. 'conclave sign-in check' tests all settings. Nobody gets a role until a \
-                trust policy admits them: see 'conclave sign-in grant'.
+                a new issuer's discovery, and whether the provider accepts a new client. 'conclave sign-in check' tests all settings. \
+                Nobody gets a role until a trust policy admits them: see 'conclave sign-in grant'.
 
                 Example:
                   conclave sign-in enable --issuer https://login.example.org --client-id conclave --client-secret-file secret.txt \\
@@ -31,11 +31,11 @@ extension SignInCommands {
         var publicUrl: String
         @Option(help: "A scope to ask for besides openid. Repeatable. (default: email and profile)")
         var scope: [String] = []
-        @Option(help: ArgumentHelp("The claim that lists a person's groups.", valueName: "claim"))
+        @Option(help: ArgumentHelp("The claim that lists a person's groups, or its path: realm_access.roles.", valueName: "claim"))
         var groupsClaim = "groups"
         @Option(help: ArgumentHelp("The claim that names a person. (default: the verified address, or else sub)", valueName: "claim"))
         var nameClaim: String?
-        @Flag(help: "Ask the provider's userinfo endpoint for claims that the ID token lacks.")
+        @Flag(help: "Ask the provider's userinfo endpoint for claims and groups that the ID token lacks.")
         var userinfo = false
         @Option(help: ArgumentHelp("A value of the claim amr that counts as a second factor. Repeatable.", valueName: "value"))
         var mfaAmr: [String] = []
@@ -43,7 +43,7 @@ extension SignInCommands {
         var mfaAcr: [String] = []
         @Option(help: ArgumentHelp("How long a new session can be renewed, from 15m to 24h.", valueName: "duration"))
         var sessionLimit = "12h"
-        @Flag(help: "Replace the issuer even if the new one's discovery fails.")
+        @Flag(help: "Replace the issuer or client even if the new one fails its test.")
         var force = false
         @OptionGroup var provider: ProviderOptions
 
@@ -54,6 +54,12 @@ extension SignInCommands {
         func run() async throws {
             let json = try node.ask(
                 SignInRequest.enable(try settings, clientSecret: try clientSecretFile.map(Self.secret), try provider.reach(), isForced: force))
+            if !scope.isEmpty, !scope.contains("email") {
+                FileHandles.say("Warning: --scope replaces the default scopes. Without --scope email, grants by address or domain may admit nobody.")
+            }
+            if nameClaim?.lowercased() == "email" {
+                FileHandles.say("Warning: --name-claim email also takes addresses without email_verified. People must not be able to change theirs.")
+            }
             if node.format == .json { return FileHandles.print(json) }
             let answer = try JSONText.value(SignInRequest.Enabled.self, from: json)
             let ended = answer.endedSessions == 0 ? "" : " Ended \(counted(sessions: answer.endedSessions)) of the former provider or client."

@@ -13,7 +13,7 @@ extension SignInCommands {
         static let configuration = CommandConfiguration(
             commandName: "grant", abstract: "Let a group, a person or a domain sign in to a role.",
             discussion: """
-                It adds a statement to the role's trust policy. A role that does not exist is created, without rights.
+                It adds them to the role's trust policy. A role that does not exist is created, without rights.
 
                 Example:
                   conclave sign-in grant --group payments --role payments

@@ -1,4 +1,4 @@
-import API
+package import API
 import Encodings
 import Node
 package import Operator
@@ -21,7 +21,7 @@ package struct DescribeSignIn: Look {
     }
 
     package static let name = "DescribeSignIn"
-    package static let cost = LookCost.light
+    package static let cost = CostClass.status
     package static let needsMajority = true
 
     package init() {}
@@ -44,7 +44,7 @@ struct ListSignInSessions: Look {
     }
 
     static let name = "ListSignInSessions"
-    static let cost = LookCost.heavy
+    static let cost = CostClass.scan
     static let needsMajority = true
     private static let pageSize = 1_000
 

@@ -31,6 +31,8 @@ enum SignInRequest: AdminRequest {
         let otherRegions: [String]
         /// Of people who have sessions, if the name matches nobody and is near theirs.
         var similarNames: [String]?
+        /// The session names of those who were meant.
+        var people: [String]?
     }
 
     static var envelope: String? { "signIn" }
@@ -60,7 +62,7 @@ enum SignInRequest: AdminRequest {
                 store.keyring.wrapCredential(SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSettings.secretID, account: "")
             }
             let former = try store.signInSettings()
-            if let former, former.issuer != settings.issuer, !isForced { try await Self.tryOut(settings.issuer, reach, services) }
+            if let former, !former.isSameClient(as: settings), !isForced { try await Self.tryOut(settings, secret: secret, reach, services) }
             let endedCount = former?.isSameClient(as: settings) == false ? sessions.count : 0
             let warning = former?.issuer == settings.issuer ? nil : try GrantSurvey(issuer: settings.issuer, services).warning
             try await providers.allowForSignIn(settings.issuer, reach)
@@ -74,27 +76,37 @@ enum SignInRequest: AdminRequest {
         case .end(let name):
             guard (1...255).contains(name.utf8.count) else { throw OperatorError("name the person as 'conclave sign-in sessions' shows them") }
             if try store.signInSettings() != nil { try await change(.endPerson(name), on: node) }
-            let subjects = Set(sessions.filter { $0.person.isCalled(name) }.map(\.person.subject))
+            let people = sessions.map(\.person).filter { $0.isCalled(name) }
+            let subjects = Set(people.map(\.subject))
+            // Until the upgrade is finished, `apply` knows only the verified names.
+            if try store.level() < .v0_10 { for subject in subjects { try await change(.endPerson(subject), on: node) } }
             var ended = Ended(endedSessions: sessions.count { subjects.contains($0.person.subject) }, otherRegions: regions)
-            if subjects.isEmpty {
-                let near = Spelling.nearest(to: name, among: sessions.flatMap { [$0.person.name, $0.person.email].compactMap { $0 } })
-                ended.similarNames = near.isEmpty ? nil : Array(near.prefix(5))
-            }
+            ended.people = Set(people.map(\.name)).sorted()
+            if subjects.isEmpty { ended.similarNames = try store.signInNames(near: name, in: nil, at: services.now()) }
             return AdminHandler.Answer(json: ended)
         }
     }
 
-    /// Throws unless the issuer's discovery works. An issuer that is allowed already is asked by its rule, which a refusal must not change.
-    private static func tryOut(_ issuer: String, _ reach: ProviderReach, _ services: Services) async throws {
-        let providers = services.state.component(IdentityProviders.self)
+    /// Throws unless the issuer's discovery works, and it accepts the client. An issuer that is allowed already is asked by its rule, which a
+    /// refusal must not change.
+    private static func tryOut(_ settings: SignInSettings, secret: String?, _ reach: ProviderReach, _ services: Services) async throws {
+        let (providers, issuer) = (services.state.component(IdentityProviders.self), settings.issuer)
         if try !providers.allows(issuer) { try await providers.allowForSignIn(issuer, reach) }
-        let flaw: String?
-        do { flaw = try await providers.refresh(issuer).discovery.flatMap { CheckSignIn.misspelling(of: issuer, by: $0) } } catch {
-            flaw = CheckSignIn.advice(on: error)
+        var failure: String?
+        do {
+            let discovery = try await providers.refresh(issuer).discovery
+            failure = discovery.flatMap { CheckSignIn.misspelling(of: issuer, by: $0) }.map { "issuer fails: \($0)" }
+        } catch {
+            failure = "issuer fails: \(CheckSignIn.advice(on: error))"
         }
-        guard let flaw else { return }
+        if failure == nil {
+            let party = RelyingParty(settings: settings, services: services, secret: .given(secret))
+            let check = await CheckSignIn.client(party, try await providers.discovery(of: issuer))
+            if check.result == .failed { failure = "client fails: \(check.detail)" }
+        }
+        guard let failure else { return }
         try await providers.releaseSignInIssuers(except: try services.state.store.signInSettings()?.issuer, services.identities)
-        throw OperatorError("the settings and sessions are kept, because the new issuer fails: \(flaw.asOneLine) (--force skips this test)")
+        throw OperatorError("the settings and sessions are kept, because the new \(failure.asOneLine) (--force skips this test)")
     }
 
     /// Returns when every node that answers has applied the command, so that not even a stale read goes by the state before.

@@ -4,13 +4,15 @@ internal import JSON
 internal import NIOCore
 internal import Policies
 
-/// The statement of a trust policy that admits one group, address or domain.
-struct TrustGrant {
+/// What admits one group, address or domain in a trust policy. Grants of one kind share a statement.
+struct TrustGrant: Equatable {
     enum Whom: Equatable {
         case group(String)
         case email(String)
         case domain(String)
     }
+
+    private static let valuesMax = PolicyError.Limit.values.rawValue
 
     let whom: Whom
     /// ARN.
@@ -34,48 +36,71 @@ struct TrustGrant {
         }
     }
 
-    private func statement(requiringSecondFactor: Bool) -> JSONValue {
+    private var comparison: String { if case .group = whom { "ForAnyValue:StringEquals" } else { "StringEquals" } }
+
+    private func statement(for values: [String], sid: JSONValue? = nil) -> JSONValue {
         var flags: [(String, JSONValue)] = [("conclave:SignIn", .string("true"))]
-        if requiringSecondFactor { flags.append(("aws:MultiFactorAuthPresent", .string("true"))) }
-        let comparison = if case .group = whom { "ForAnyValue:StringEquals" } else { "StringEquals" }
-        return Self.object([
+        if requiresSecondFactor { flags.append(("aws:MultiFactorAuthPresent", .string("true"))) }
+        let list = values.count == 1 ? JSONValue.string(values[0]) : .array(values.map(JSONValue.string))
+        let members: [(String, JSONValue)] = [
             ("Effect", .string("Allow")), ("Principal", Self.object([("Federated", .string(provider))])), ("Action", .string(Admission.action.name)),
-            ("Condition", Self.object([("Bool", Self.object(flags)), (comparison, Self.object([(key, .string(value))]))])),
-        ])
+            ("Condition", Self.object([("Bool", Self.object(flags)), (comparison, Self.object([(key, list)]))])),
+        ]
+        return Self.object((sid.map { [("Sid", $0)] } ?? []) + members)
     }
 
     /// - Parameter policy: Nil for a new role.
-    /// - Returns: The policy with this statement in place of any other for the same people, of whichever issuer; nil if it is so already.
+    /// - Returns: The policy with this grant in place of any other for the same people, of whichever issuer; nil if it is so already.
     func adding(to policy: JSONValue?) throws(CommandFailure) -> String? {
-        let (own, statements) = (statement(requiringSecondFactor: requiresSecondFactor), Self.statements(of: policy))
-        if statements.filter(isForSamePeople).map(Self.normalized) == [Self.normalized(own)] { return nil }
-        guard requiresSecondFactor || !statements.contains(where: { matches($0, requiringSecondFactor: true) }) else {
+        let existing = Self.statements(of: policy).compactMap(read).filter { $0.values.contains(value) }.map(\.grant)
+        if existing == [self] { return nil }
+        guard requiresSecondFactor || !existing.contains(where: \.requiresSecondFactor) else {
             throw CommandFailure(description: "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
         }
         // The older version has no variables, so raising it could change what the other statements mean.
         guard policy == nil || policy?["Version"]?.text == "2012-10-17" || !value.contains("${") else {
             throw CommandFailure(description: "a name with '${' needs a trust policy of the Version 2012-10-17; change the role's first")
         }
-        return Self.text(of: policy, with: statements.filter { !isForSamePeople($0) && !Self.isPlaceholder($0) } + [own])
+        var statements = withoutSamePeople(Self.statements(of: policy)).filter { !Self.isPlaceholder($0) }
+        // A statement with a `Sid` is somebody's own.
+        let shared = statements.firstIndex { $0["Sid"] == nil && read($0).map { $0.grant == self && $0.values.count < Self.valuesMax } == true }
+        if let shared {
+            statements[shared] = statement(for: (read(statements[shared])?.values ?? []) + [value])
+        } else {
+            statements.append(statement(for: [value]))
+        }
+        return Self.text(of: policy, with: statements)
     }
 
-    /// - Returns: The policy without this statement, of whichever issuer; nil if it has none.
+    /// - Returns: The policy without this grant, of whichever issuer; nil if it has none.
     func removing(from policy: JSONValue) -> String? {
         let statements = Self.statements(of: policy)
-        let kept = statements.filter { !isForSamePeople($0) }
-        return kept.count == statements.count ? nil : Self.text(of: policy, with: kept.isEmpty ? [Self.placeholder] : kept)
+        guard statements.compactMap(read).contains(where: { $0.values.contains(value) }) else { return nil }
+        let kept = withoutSamePeople(statements)
+        return Self.text(of: policy, with: kept.isEmpty ? [Self.placeholder] : kept)
     }
 
     /// Whether the policy still has the name somewhere, as a statement that somebody wrote by hand may.
     func isMentioned(in policy: String) -> Bool { policy.contains(Self.normalized(.string(value))) }
 
-    private func isForSamePeople(_ other: JSONValue) -> Bool { [false, true].contains { matches(other, requiringSecondFactor: $0) } }
+    private func withoutSamePeople(_ statements: [JSONValue]) -> [JSONValue] {
+        statements.compactMap { statement in
+            guard let (grant, values) = read(statement), values.contains(value) else { return statement }
+            let others = values.filter { $0 != value }
+            return others.isEmpty ? nil : grant.statement(for: others, sid: statement["Sid"])
+        }
+    }
 
-    /// Whether `other` is this grant, as it is written for the provider that `other` names. That may be an earlier one.
-    private func matches(_ other: JSONValue, requiringSecondFactor: Bool) -> Bool {
-        guard let provider = Self.providers(of: other).first else { return false }
-        let grant = Self(whom: whom, provider: provider, requiresSecondFactor: requiringSecondFactor)
-        return Self.normalized(grant.statement(requiringSecondFactor: requiringSecondFactor)) == Self.normalized(other)
+    /// - Returns: Nil unless the statement holds grants of this kind. Else this grant as that statement would have it, perhaps for an earlier
+    ///   provider, and whom the statement admits.
+    private func read(_ statement: JSONValue) -> (grant: Self, values: [String])? {
+        guard let provider = Self.providers(of: statement).first else { return nil }
+        for requiresSecondFactor in [false, true] {
+            let grant = Self(whom: whom, provider: provider, requiresSecondFactor: requiresSecondFactor)
+            let values = Self.list(statement["Condition"]?[comparison]?[grant.key]).compactMap(\.text)
+            if Self.normalized(grant.statement(for: values)) == Self.normalized(statement) { return (grant, values) }
+        }
+        return nil
     }
 
     static func providers(of statement: JSONValue) -> [String] { list(statement["Principal"]?["Federated"]).compactMap(\.text) }

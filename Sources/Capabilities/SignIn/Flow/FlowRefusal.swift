@@ -25,6 +25,8 @@ struct FlowRefusal: Error, Equatable {
     let message: String
     /// For the node's log, where the operator has to act. Like the message, it has no code and no token.
     let cause: String?
+    /// Whether an invented code could have led to it, although the reason points at the provider.
+    var mayBeCallersFault = false
 
     init(_ reason: Reason, _ message: String, cause: String? = nil) { (self.reason, self.message, self.cause) = (reason, message, cause) }
 

@@ -3,6 +3,7 @@ internal import Crypto
 internal import Encodings
 internal import HTTPServer
 internal import State
+internal import Synchronization
 
 /// The steps that a browser takes.
 extension FlowStep {
@@ -51,6 +52,7 @@ extension FlowStep {
         let visitor = request.cookie(Self.visitorCookie).flatMap { desk.seal.open(VisitorTicket.self, $0, under: settings, at: services.now()) }
         guard let receipt = site.pay(as: visitor.map { .person($0.person) } ?? .network(request.network)) else { throw FlowRefusal.tooManyAttempts }
         let person = try await RelyingParty(settings: settings, services: services).person(for: code, state)
+        site.failures.withLock { $0.noteSuccess() }
         let (roles, hasMore) = try await desk.roles(for: person, from: request.origin)
         guard !roles.isEmpty else { throw Self.noRole(person) }
         site.payBack(receipt)
@@ -103,12 +105,13 @@ extension FlowStep {
 
     private static func noRole(_ person: Person) -> FlowRefusal {
         let groups = person.groups.isEmpty ? "no groups" : person.groups.count == 1 ? "1 group" : "\(person.groups.count) groups"
-        let address = person.email == nil ? "It sent no verified address." : "It has verified your address."
+        let names = person.groups.isEmpty ? "" : ": " + person.groups.map { "'\($0)'" }.joined(separator: ", ")
+        let address = person.email.map { "It has verified your address, \($0)." } ?? "It sent no verified address."
         let advice =
             person.groups.isEmpty
-            ? "If you should be in a group, ask an administrator to check your membership at the provider, and --groups-claim and --scope of "
-                + "'conclave sign-in enable'. Otherwise ask for a grant ('conclave sign-in grant')."
+            ? "If you should be in a group, ask an administrator to check your membership at the provider, and --groups-claim, --scope and "
+                + "--userinfo of 'conclave sign-in enable'. Otherwise ask for a grant ('conclave sign-in grant')."
             : "Ask an administrator to check your membership at the provider, and the grants ('conclave sign-in grant')."
-        return FlowRefusal(.notAdmitted, "No role admits \(person.name). The provider sent \(groups) for you. \(address) \(advice)")
+        return FlowRefusal(.notAdmitted, "No role admits \(person.name). The provider sent \(groups) for you\(names). \(address) \(advice)")
     }
 }

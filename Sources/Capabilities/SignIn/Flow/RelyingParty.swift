@@ -2,6 +2,7 @@ internal import Access
 internal import API
 internal import Crypto
 internal import Encodings
+internal import Identities
 internal import JSON
 internal import Providers
 internal import State
@@ -10,6 +11,13 @@ internal import State
 struct RelyingParty: Sendable {
     let settings: SignInSettings
     let services: Services
+    var secret = Secret.stored
+
+    enum Secret {
+        case stored
+        /// For settings that are not stored yet; nil for a public client.
+        case given(String?)
+    }
 
     var providers: IdentityProviders { services.state.component(IdentityProviders.self) }
 
@@ -36,27 +44,47 @@ struct RelyingParty: Sendable {
         // Where there is an `azp`, the check of the token has looked at nothing else.
         guard identity.claims["oaud"]?.texts.contains(settings.clientId) == true else { throw Self.refusal(.unknownAudience) }
         let userinfo = settings.asksUserinfo ? try await userinfo(by: tokens["access_token"]?.text, at: discovery) : nil
-        return try Person(identity, userinfo: userinfo, settings: settings, at: services.now())
+        return try Person(identity, userinfo: userinfo, settings: settings, at: services.now(), isUsed: isAskedByTrustPolicy)
     }
 
-    /// The client's secret goes by HTTP Basic, unless the provider takes it only in the form (RFC 6749, section 2.3.1).
+    private func isAskedByTrustPolicy(_ claim: String) -> Bool {
+        let directory = services.state.component(SignInDirectory.self)
+        let accounts = (try? services.identities.accountIDs().compactMap(services.identities.account)) ?? []
+        return accounts.contains { account in
+            directory.roleNames(of: account).compactMap(account.identities.trust).contains { $0.0.trustPolicy.lowercased().contains(":\(claim)\"") }
+        }
+    }
+
+    /// Tries each ``ClientAuthentication`` until the provider accepts the client. A provider that refuses the client does not use up the code.
     func redeem(_ code: String, verifier: String, at discovery: Discovery) async throws -> ProviderAnswer {
-        guard let (current, secret) = try services.state.store.signInClient(), current.isSameClient(as: settings) else {
+        let (endpoint, secret) = (try Self.required(discovery.tokenEndpoint, "token_endpoint"), try clientSecret())
+        let site = services.state.component(SignInSite.self)
+        func send(_ method: ClientAuthentication) async throws -> ProviderAnswer {
+            let (authorization, fields) = method.credentials(id: settings.clientId, secret: secret)
+            let form = [
+                (name: "grant_type", value: "authorization_code"), ("code", code), ("redirect_uri", settings.redirectURL),
+                ("code_verifier", verifier),
+            ]
+            return try await providers.call(endpoint, of: settings.issuer, authorization: authorization, form: form + fields)
+        }
+        let (first, others) = ClientAuthentication.order(id: settings.clientId, secret: secret, discovery, known: site.authentication(for: settings))
+        let answer = try await send(first)
+        guard Self.refusesClient(answer) else { return answer }
+        for method in others {
+            let other = try await send(method)
+            guard other.status == 200 || other.json?["error"]?.text == "invalid_grant" else { continue }
+            if other.status == 200 { site.remember(method, for: settings) }
+            return other
+        }
+        return answer
+    }
+
+    private func clientSecret() throws -> String? {
+        if case .given(let text) = secret { return text }
+        guard let (current, stored) = try services.state.store.signInClient(), current.isSameClient(as: settings) else {
             throw SignInFailure.settingsChanged
         }
-        var form = [
-            (name: "grant_type", value: "authorization_code"), ("code", code), ("redirect_uri", settings.redirectURL), ("code_verifier", verifier),
-        ]
-        var authorization: String?
-        let methods = discovery.list("token_endpoint_auth_methods_supported") ?? []
-        if let secret, methods.contains("client_secret_basic") || !methods.contains("client_secret_post") {
-            authorization = "Basic " + "\(settings.clientId.percentEncoded):\(secret.revealed.percentEncoded)".base64
-        } else {
-            form.append(("client_id", settings.clientId))
-            if let secret { form.append(("client_secret", secret.revealed)) }
-        }
-        let endpoint = try Self.required(discovery.tokenEndpoint, "token_endpoint")
-        return try await providers.call(endpoint, of: settings.issuer, authorization: authorization, form: form)
+        return stored?.revealed
     }
 
     private func identity(in text: String) async throws -> WebIdentity {
@@ -93,10 +121,19 @@ struct RelyingParty: Sendable {
     /// For an answer of the token endpoint without an ID token.
     static func refusal(_ answer: ProviderAnswer) -> FlowRefusal {
         let error = errorName(answer.json?["error"]?.text)
-        let cause = "the token endpoint answers with status \(answer.status) and \(error ?? "no id_token")"
-        if error == "invalid_grant" { return FlowRefusal(.expiredCode, SignInFailure.used.message) }
-        guard refusesClient(answer) else { return .garbage(cause) }
-        return .provider("The provider does not accept Conclave's client id or secret.", cause: cause)
+        var cause = "the token endpoint answers with status \(answer.status) and \(error ?? "no id_token")"
+        // Entra ID's numbers, such as 53003 for Conditional Access.
+        if case .array(let codes)? = answer.json?["error_codes"] {
+            cause += ", error_codes " + codes.prefix(5).compactMap { $0.integer(in: 0...Int.max).map(String.init) }.joined(separator: " ")
+        }
+        if error == "invalid_grant" {
+            let advice = "If that does not help, a rule of the provider may refuse you: ask an operator to read the node's log."
+            return FlowRefusal(.expiredCode, "\(SignInFailure.used.message) \(advice)", cause: cause)
+        }
+        if refusesClient(answer) { return .provider("The provider does not accept Conclave's client id or secret.", cause: cause) }
+        var refusal = FlowRefusal.garbage(cause)
+        refusal.mayBeCallersFault = answer.status == 400
+        return refusal
     }
 
     static func refusesClient(_ answer: ProviderAnswer) -> Bool {
@@ -113,7 +150,9 @@ struct RelyingParty: Sendable {
         case .emptyAudience, .ambiguousAudience, .unknownAudience: .idToken("is for another client")
         case .unknownKey: .idToken("is signed with a key that the provider does not publish")
         case .invalid: .idToken("has a wrong signature, or an algorithm other than RS256 to RS512 and ES256 to ES512")
-        case .malformedTime, .ambiguousClaims, .malformedTags, .malformedSourceIdentity, .roleNotListed: .idToken("has a malformed claim")
+        case .malformedTime: .idToken("has a malformed claim: iat, exp or nbf is not a number")
+        case .ambiguousClaims: .idToken("has a malformed claim: two names differ only in letter case")
+        case .malformedTags, .malformedSourceIdentity, .roleNotListed: .idToken("has a malformed claim under https://aws.amazon.com/")
         }
     }
 

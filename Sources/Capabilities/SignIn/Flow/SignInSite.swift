@@ -32,6 +32,8 @@ final class SignInSite: Site {
     private let logger: Logger
     private let budget = Mutex(RedemptionBudget())
     private let logLines = Mutex(RateLimiter())
+    let failures = Mutex(SignInFailures())
+    private let accepted = Mutex<(settings: SignInSettings, method: ClientAuthentication)?>(nil)
     private let refusalCounts = Mutex<[FlowRefusal.Reason: Int]>([:])
 
     init(logger: Logger) { self.logger = logger }
@@ -46,6 +48,13 @@ final class SignInSite: Site {
 
     func pay(as payer: RedemptionBudget.Payer) -> RedemptionBudget.Receipt? { budget.withLock { $0.take(for: payer, at: .now) } }
     func payBack(_ receipt: RedemptionBudget.Receipt) { budget.withLock { $0.payBack(receipt) } }
+
+    /// How the provider last accepted this client.
+    func authentication(for settings: SignInSettings) -> ClientAuthentication? {
+        accepted.withLock { $0?.settings.isSameClient(as: settings) == true ? $0?.method : nil }
+    }
+
+    func remember(_ method: ClientAuthentication, for settings: SignInSettings) { accepted.withLock { $0 = (settings, method) } }
 
     func addMetrics(to page: inout MetricsPage) {
         let counts = refusalCounts.withLock { $0 }
@@ -77,6 +86,9 @@ final class SignInSite: Site {
     private func record(_ refusal: FlowRefusal, of step: FlowStep) {
         let (reason, origin) = (refusal.reason.rawValue, step.request.origin)
         refusalCounts.withLock { $0[refusal.reason, default: 0] += 1 }
+        if refusal.cause != nil, let settings = try? step.services.state.store.storedSignInSettings() {
+            failures.withLock { $0.note(refusal, under: settings, at: .now) }
+        }
         if let cause = refusal.cause, let suppressed = logLines.withLock({ $0.admit(reason) }) {
             var metadata: Logger.Metadata = ["reason": "\(reason)", "cause": "\(cause)", "from": "\(origin.address ?? "")"]
             if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }

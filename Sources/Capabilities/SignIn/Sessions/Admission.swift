@@ -23,6 +23,7 @@ package struct Admission: RequestOrigin {
     package let region: String
     private let trustText: String
     private let person: Person
+    private let facts: SignedInPerson
     private let origin: SignInOrigin
     private let tags: [Identities.Tag]
     private let resource: ResourceName
@@ -46,6 +47,7 @@ package struct Admission: RequestOrigin {
         let provider = settings.providerARN(account: role.account.description, partition: services.scope.partition)
         identity = Session.WebIdentity(provider: provider, subject: person.subject, audience: person.audience)
         (self.person, self.origin, self.resource, trustText) = (person, origin, resource, found.trustPolicy)
+        facts = person.facts
         (trust, tags, now, region) = (policy.forSignIn, found.tags, services.now(), services.scope.region)
     }
 
@@ -62,19 +64,13 @@ package struct Admission: RequestOrigin {
     /// What the trust policy may ask.
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
-        case .known(.signIn): return .flag(true)
+        case .known(.signIn), .known(.multiFactorAuthAge), .other: return facts.value(key, at: now)
         case .known(.multiFactorAuthPresent): return .flag(person.hasSecondFactor)
         case .known(.roleSessionName), .known(.requestedSourceIdentity): return .text(person.name)
         case .known(.federatedProvider): return .text(identity.provider)
         case .known(.roleAuthorizedByProvider): return .flag(person.listedRoles?.contains(role.arn) ?? false)
         case .known(.resourceAccount): return .text(role.account.description)
         case .resourceTag(let name): return tags.first { $0.key.lowercased() == name }.map { .text($0.value) }
-        case .other:
-            return switch identity.claim(askedBy: key).flatMap({ person.claims[$0] }) {
-            case .one(let text): .text(text)
-            case .list(let texts): .texts(texts)
-            case nil: nil
-            }
         case .known, .principalTag, .requestTag:
             let rights = CallerRights(
                 caller: request.caller, policies: .none, tags: [:], arn: identity.provider, basis: AccessBasis(account: role.account, revision: 0))

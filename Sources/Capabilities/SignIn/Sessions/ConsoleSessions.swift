@@ -15,6 +15,7 @@ extension Service {
 /// revoke by `aws:TokenIssueTime` reach all of them.
 enum RenewConsoleSession: Operation {
     static let name = "RenewConsoleSession"
+    static let cost = CostClass.light
     static let decidesItself = true
     private static let seconds: Int64 = 3_600
 
@@ -46,6 +47,7 @@ enum RenewConsoleSession: Operation {
 /// Revokes the calling session. Opening one stores nothing, so that it works without a majority: the state lists the revoked ones instead.
 enum EndConsoleSession: Operation {
     static let name = "EndConsoleSession"
+    static let cost = CostClass.light
     static let decidesItself = true
     /// Of one access key. The call needs no right, yet writes to the log and gives the account a new revision.
     private static let revokedCountMax = 100

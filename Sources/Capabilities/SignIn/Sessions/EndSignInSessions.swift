@@ -1,40 +1,85 @@
 internal import API
 internal import AuditRecords
 internal import JSON
+internal import LMDB
 internal import State
 
 extension Service {
     static let endingSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self], writes: .behindBarrier,
-        recorded: RecordedParameters("Subject"), secretMembers: [], components: [])
+        recorded: RecordedParameters("Person Subject"), secretMembers: [], components: [])
 }
 
 /// Ends a person's sessions in the roles of the caller's account, and those derived from them. Only an operator reaches all accounts.
 enum EndSignInSessions: Operation {
     static let name = "EndSignInSessions"
+    static let cost = CostClass.revocation
 
     struct Input: InputStructure {
         /// The claim `sub`. Unlike a name or an address, it means one person.
-        let subject: String
+        let subject: String?
+        /// Any name that the provider sent.
+        let person: String?
 
-        init(reading members: inout Members) { subject = members.required("Subject", StringShape(1...255)) }
+        init(reading members: inout Members) {
+            subject = members.optional("Subject", StringShape(1...255))
+            person = members.optional("Person", StringShape(1...255))
+        }
     }
 
-    static func resource(of input: Input, _ call: Call) -> Resource { .any }
+    private struct Found: Sendable {
+        /// Session names, by ``Person/sessionPrefix``. It includes people who have chosen a role, and not redeemed the code yet.
+        var people: [[UInt8]: String] = [:]
+        var sessionCount = 0
+        var similarNames: [String]?
+        var otherRegions: [String] = []
+    }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        guard (input.subject == nil) != (input.person == nil) else { throw APIError(.validation, "Give either Subject or Person.") }
+        return .any
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let (person, account, now) = (Person.sessionPrefix(ofSubject: input.subject), call.account, call.now)
-        return try call.readAtLength { store in
-            try store.signIns(at: now, prefix: person) { $0.role.account == account }.map(\.person.name)
-        }.flatMap { names throws(APIError) in
-            let output = PlainOutput { $0.member("EndedSessions", Int64(names.count)) }
-            // So an invented subject adds no row to the state.
-            guard let name = names.first else { return .now(output) }
-            call.state.audit?.add { $0.add(.detail, "person=\(name)") }
-            return try call.state.propose(Command(SignInCommand.endInAccount(person))).map { outcome throws(APIError) in
-                if case .failed(let failure) = outcome { throw APIError(failure) }
-                return output
+        try call.readAtLength { [account = call.account, now = call.now] in try find(input, in: account, at: now, $0) }.flatMap {
+            found throws(APIError) in
+            for name in found.people.values.sorted() { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
+            // An invented name adds no row to the state.
+            return try end(Array(found.people.keys)[...], call).map {
+                PlainOutput { json in
+                    json.member("EndedSessions", Int64(found.sessionCount))
+                    guard input.person != nil else { return }
+                    json.array("People", found.people.values.sorted()) { $0.string($1) }
+                    json.array("OtherRegions", found.otherRegions) { $0.string($1) }
+                    if let names = found.similarNames { json.array("SimilarNames", names) { $0.string($1) } }
+                }
             }
+        }
+    }
+
+    private static func find(_ input: Input, in account: AccountID, at now: Timestamp, _ store: StateStore) throws -> Found {
+        var found = Found(otherRegions: try store.pairedClusters().map(\.name))
+        try store.environment.read { txn in
+            try store.forEachSignIn(prefix: input.subject.map(Person.sessionPrefix(ofSubject:)) ?? [], in: txn) { session in
+                if session.role.account == account, now < session.endsAt, input.person.map(session.person.isCalled) ?? true {
+                    found.people[session.person.sessionPrefix] = session.person.name
+                }
+                return .continue
+            }
+        }
+        for prefix in found.people.keys { found.sessionCount += try store.signIns(at: now, prefix: prefix) { $0.role.account == account }.count }
+        if let name = input.person, found.people.isEmpty { found.similarNames = try store.signInNames(near: name, in: account, at: now) }
+        return found
+    }
+
+    private static func end(_ people: ArraySlice<[UInt8]>, _ call: Call) throws(APIError) -> Reply<Void> {
+        guard let person = people.first else { return .now(()) }
+        return try call.state.propose(Command(SignInCommand.endInAccount(person))).flatMap { outcome throws(APIError) in
+            if case .failed(let failure) = outcome { throw APIError(failure) }
+            // The first proposal was checked against the caller's rights, and has outdated that permit.
+            var call = call
+            call.state.permit = nil
+            return try end(people.dropFirst(), call)
         }
     }
 }

@@ -181,6 +181,7 @@ package struct SignInDesk: Sendable {
         var fields = AuditFields(.write, action, of: "signin", ["secondFactor": "\(person.hasSecondFactor)"])
         fields.add(.callerType, "WebIdentityUser")
         fields.add(.callerName, person.name)
+        fields.add(otherNames: person.facts.names)
         fields.add(.callerID, "\(person.issuer):\(person.audience):\(person.subject)")
         fields.add(.sourceIdentity, person.name)
         fields.add(.account, role.flatMap { ResourceName(arn: $0)?.account })

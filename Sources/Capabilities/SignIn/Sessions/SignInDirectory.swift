@@ -1,21 +1,25 @@
 internal import API
-internal import Access
+package import Access
 internal import Identities
 internal import State
 internal import Synchronization
+internal import Threads
 
 /// What a node's calls need to know of sign-in: which sessions go on, and which roles are meant for people. Safe from any thread.
 final class SignInDirectory: SignInRegistry {
     private let store: StateStore
+    /// By the id of the sign-in, so that all its sessions share the memory of the claims.
+    private let people = SharedCache<[UInt8], SignedInPerson>(countMax: 1_024)
     private let roleNames = Mutex<[AccountID: (basis: AccessBasis, names: [String])]>([:])
 
     init(store: StateStore) { self.store = store }
 
     func everySecond() {}
 
-    func isLive(_ signIn: Session.SignIn) throws -> Bool {
+    func person(behind signIn: Session.SignIn) throws -> SignedInPerson? {
         // The page of roles, sent again after signing out, makes a new session of the same id.
-        try store.signIn(signIn.id).map { $0.binding != nil && $0.reference == signIn } ?? false
+        guard let session = try store.signIn(signIn.id), session.binding != nil, session.reference == signIn else { return nil }
+        return people.value(for: signIn.id, orMake: { session.person.facts })
     }
 
     func isRevoked(consoleSession caller: Principal) throws -> Bool { try store.isRevoked(consoleSession: caller) }
@@ -31,7 +35,7 @@ final class SignInDirectory: SignInRegistry {
 
 extension SignInSession {
     /// As the tokens of its credentials name it.
-    var reference: Session.SignIn {
+    package var reference: Session.SignIn {
         Session.SignIn(
             id: id, account: role.account.description, person: person.name, hasSecondFactor: person.hasSecondFactor,
             endsAt: endsAt.millisecondsSince1970 / 1_000)

@@ -1,6 +1,7 @@
 internal import Access
 internal import ByteCodec
 package import Crypto
+internal import Encodings
 internal import Keyring
 internal import LMDB
 package import State
@@ -31,6 +32,14 @@ extension StateStore {
         return found
     }
 
+    /// Names of people with a session that are a few typing errors away from `name`; nil for none.
+    func signInNames(near name: String, in account: AccountID?, at now: Timestamp) throws -> [String]? {
+        let people = try signIns(at: now) { account ?? $0.role.account == $0.role.account }.map(\.person)
+        let names = Set(people.flatMap { [$0.name, $0.email].compactMap { $0 } + $0.otherNames })
+        let near = Spelling.nearest(to: name, among: names.sorted())
+        return near.isEmpty ? nil : Array(near.prefix(5))
+    }
+
     func storedSignInSettings() throws -> StoredSettings? { try environment.read { txn in try storedSignInSettings(in: txn) } }
 
     func storedSignInSettings(in txn: borrowing some Transaction & ~Copyable) throws -> StoredSettings? {
@@ -44,8 +53,9 @@ extension StateStore {
     }
 
     /// Whether the operator or the account has ended the person's sessions since the provider vouched for them.
-    func wasEnded(_ person: Person, for account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        for key in person.names.map(SignInKey.ending(of:)) + [SignInKey.ending(of: person.sessionPrefix, in: account)] {
+    func wasEnded(_ person: Person, for account: AccountID, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        let names = person.verifiedNames + (level >= .v0_10 ? person.otherNames : [])
+        for key in names.map(SignInKey.ending(of:)) + [SignInKey.ending(of: person.sessionPrefix, in: account)] {
             if let time = try ending(key, in: txn), time >= person.verifiedAt { return true }
         }
         return false

@@ -18,7 +18,7 @@ extension Transition {
     mutating func offer(_ session: SignInSession, in txn: inout WriteTransaction) throws {
         let (person, id) = (session.person, session.id)
         guard let settings = try store.storedSignInSettings(in: txn)?.settings, person.isOf(settings),
-            try !store.wasEnded(person, for: session.role.account, in: txn)
+            try !store.wasEnded(person, for: session.role.account, at: mutation.level, in: txn)
         else { throw StoreFailure.accessChanged }
         if let first = try store.signIn(id, in: txn) {
             guard first.binding == nil, first.role == session.role else { throw StoreFailure.accessChanged }
@@ -46,7 +46,8 @@ extension Transition {
 
     mutating func endSignIns(of name: String, in txn: inout WriteTransaction) throws {
         // An address may have changed between two sign-ins of one person.
-        let subjects = Set(try signIns(in: txn) { $0.person.isCalled(name) }.map(\.subject))
+        let isAnyName = mutation.level >= .v0_10
+        let subjects = Set(try signIns(in: txn) { isAnyName ? $0.person.isCalled(name) : $0.person.hasVerifiedName(name) }.map(\.subject))
         try end(try signIns(in: txn) { subjects.contains($0.person.sessionPrefix) }, in: &txn)
         // The person may be on the page of roles right now.
         let (key, time) = (SignInKey.ending(of: name), mutation.at)

@@ -35,6 +35,11 @@ extension Authorizer {
         return try run(body, call, rights, currentAt: index, discard)
     }
 
+    /// For a job on another thread: runs `body` with the caller's present rights, and again if they have changed by its end.
+    package func withStableRights<Value>(of call: Call, _ body: (CallerRights) throws(APIError) -> Value) throws(APIError) -> Value {
+        try run({ _, rights throws(APIError) in try body(rights) }, call, try rights(of: call), currentAt: nil) { _ in }
+    }
+
     /// - Parameter index: The ``Applier/accountIndex`` up to which `first` is known to be right.
     private func run<Value>(
         _ body: (Call, CallerRights) throws(APIError) -> Value, _ call: Call, _ first: CallerRights, currentAt index: UInt64?,

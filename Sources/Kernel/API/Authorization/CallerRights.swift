@@ -15,8 +15,14 @@ package final class CallerRights: Sendable {
     /// What this was read from: the caller's account, and that of the key behind its session, if it is another.
     package let basis: AccessBasis
     let lenderBasis: AccessBasis?
+    /// Of a session that comes from a sign-in.
+    let person: SignedInPerson?
 
-    package init(caller: Caller, policies: CallerPolicies, tags: [String: String], arn: String, basis: AccessBasis, lenderBasis: AccessBasis? = nil) {
+    package init(
+        caller: Caller, policies: CallerPolicies, tags: [String: String], arn: String, basis: AccessBasis, lenderBasis: AccessBasis? = nil,
+        person: SignedInPerson? = nil
+    ) {
+        self.person = person
         (self.caller, self.policies, self.tags, self.arn, self.basis, self.lenderBasis) = (caller, policies, tags, arn, basis, lenderBasis)
     }
 }
@@ -63,9 +69,13 @@ package final class CallerRightsCache: Sendable {
         }
         guard !account.identities.isDisabled else { return nil }
         if let key = principal.longTermKey, try !directory.isActive(key, in: lender ?? account) { return nil }
-        if let signIn = principal.session?.signIn, try !directory.isActive(signIn, in: lender ?? account) { return nil }
+        var person: SignedInPerson?
+        if let signIn = principal.session?.signIn {
+            person = try directory.person(behind: signIn)
+            guard person != nil, !(lender ?? account).identities.isDisabled else { return nil }
+        }
         if try directory.hasSignedOut(principal) { return nil }
-        guard let rights = CallerRights(principal, in: account, lenderBasis: lender?.basis) else { return nil }
+        guard let rights = CallerRights(principal, in: account, lenderBasis: lender?.basis, person: person) else { return nil }
         known.insert(Known(principal: principal, rights: rights, appliedIndex: appliedIndex), for: id)
         return rights
     }
@@ -73,7 +83,9 @@ package final class CallerRightsCache: Sendable {
 
 extension CallerRights {
     /// - Returns: Nil for a caller who is gone, or who has a policy without a meaning.
-    package convenience init?(_ principal: Principal, in account: IdentityDirectory.Account, lenderBasis: AccessBasis? = nil) {
+    package convenience init?(
+        _ principal: Principal, in account: IdentityDirectory.Account, lenderBasis: AccessBasis? = nil, person: SignedInPerson? = nil
+    ) {
         let identities = account.identities
         guard let policies = Self.policies(of: principal, identities) else { return nil }
         var tags: [String: String] = [:]
@@ -83,7 +95,7 @@ extension CallerRights {
         let arn = principal.isFederated ? principal.arn : principal.identityID.flatMap(identities.principalARN) ?? principal.arn
         self.init(
             caller: Caller(principal, arn: arn, partition: identities.partition), policies: policies, tags: tags, arn: arn, basis: account.basis,
-            lenderBasis: lenderBasis)
+            lenderBasis: lenderBasis, person: person)
     }
 
     private static func policies(of principal: Principal, _ identities: AccountIdentities) -> CallerPolicies? {

@@ -114,9 +114,9 @@ package final class IdentityDirectory: Sendable {
         } catch { throw .internalFailure }
     }
 
-    /// Whether calls count behind which that sign-in stands.
-    func isActive(_ signIn: Session.SignIn, in account: Account) throws(APIError) -> Bool {
-        do { return try !account.identities.isDisabled && signIns?.isLive(signIn) == true } catch { throw .internalFailure }
+    /// - Returns: Nil for a sign-in that has ended.
+    func person(behind signIn: Session.SignIn) throws(APIError) -> SignedInPerson? {
+        do { return try signIns?.person(behind: signIn) } catch { throw .internalFailure }
     }
 
     func hasSignedOut(_ principal: Principal) throws(APIError) -> Bool {

@@ -39,7 +39,7 @@ package struct RequestFacts<Origin: RequestOrigin> {
         case .principalTag(let name): rights.tags[name].map { .text($0) }
         case .resourceTag: if let resource { resource.value(key) } else { input(key) }
         case .requestTag: input(key)
-        case .other: call.principal.session?.webIdentity?.value(key) ?? input(key)
+        case .other: call.principal.session?.webIdentity?.value(key) ?? rights.person?.value(key, at: call.now) ?? input(key)
         }
     }
 
@@ -59,6 +59,7 @@ package struct RequestFacts<Origin: RequestOrigin> {
         case .userName: return principal.isUser ? rights.arn.split(separator: "/").last.map { .text(String($0)) } : nil
         case .tokenIssueTime: return principal.session.map { .time(millisecondsSince1970: $0.issuedAt * 1_000) }
         case .multiFactorAuthPresent: return principal.session.map { .flag($0.signIn?.hasSecondFactor ?? false) }
+        case .signIn, .multiFactorAuthAge: return rights.person?.value(.known(key), at: call.now)
         case .sourceIdentity: return principal.session?.sourceIdentity.map { .text($0) }
         case .federatedProvider: return principal.session?.webIdentity.map { .text($0.provider) }
         case .principalIsAWSService, .viaAWSService: return .text("false")

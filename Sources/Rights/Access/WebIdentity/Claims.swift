@@ -10,7 +10,9 @@ package struct Claims: Hashable, Sendable {
 
     /// By name, in lower case.
     package private(set) var values: [String: Value] = [:]
-    /// The names of claims that have another form, or that the token only refers to (OpenID Connect Core, section 5.6.2).
+    /// Claims inside objects, by their path in lower case: `realm_access.roles`. An object itself stands for the list of its members' names.
+    package private(set) var nested: [String: Value] = [:]
+    /// The names and paths of claims that have another form, or that the token only refers to (OpenID Connect Core, section 5.6.2).
     package private(set) var unreadable: Set<String> = []
 
     /// - Parameter audience: The client that has the token.
@@ -22,7 +24,7 @@ package struct Claims: Hashable, Sendable {
             let name = member.name.lowercased()
             guard names.insert(name).inserted else { throw .ambiguousClaims }
             values[name] = Value(member.value)
-            if values[name] == nil, member.value.kind != .null { unreadable.insert(name) }
+            if values[name] == nil { addNested(member.value, at: name, depth: 1) }
         }
         if case .object(let elsewhere) = claims["_claim_names"] { unreadable.formUnion(elsewhere.map { $0.name.lowercased() }) }
         // As in AWS: `aud` is `azp` where the token has that, and `oaud` is the token's own `aud`.
@@ -32,6 +34,18 @@ package struct Claims: Hashable, Sendable {
         if let number = claims["google"]?["organization_number"] ?? claims["google:organization_number"] {
             values["google/organization_number"] = Value(number)
         }
+    }
+
+    private mutating func addNested(_ json: JSONValue, at path: String, depth: Int) {
+        guard case .object(let members) = json else {
+            // Two spellings of one path must not get around a Deny.
+            if let value = Value(json), nested[path] == nil { nested[path] = value } else if json.kind != .null { unreadable.insert(path) }
+            return
+        }
+        if nested.updateValue(.list(members.map(\.name)), forKey: path) != nil { unreadable.insert(path) }
+        // The limits keep the paths from taking much more memory than the token.
+        guard depth < 4, path.utf8.count <= 255 else { return }
+        for member in members { addNested(member.value, at: "\(path).\(member.name.lowercased())", depth: depth + 1) }
     }
 
     /// - Parameter name: In lower case.

@@ -9,6 +9,8 @@ struct JSONWebKey {
         let reason: String
     }
 
+    /// Stands in for a missing `kid`.
+    static let unnamed = "(unnamed)"
     private static let curves: [String: VerifyingKey.Curve] = ["P-256": .p256, "P-384": .p384, "P-521": .p521]
 
     let id: String
@@ -16,8 +18,11 @@ struct JSONWebKey {
     /// What a signature is checked with, spelled as the standard says: nodes of release 0.8.0 read no other spelling.
     let text: String
 
-    init(_ value: JSONValue) throws(Unusable) {
-        guard let id = Self.id(of: value) else { throw Unusable(reason: "it has no 'kid', or one with a quote, backslash or control character") }
+    /// - Parameter isAlone: Whether its set has no other key. Then it needs no `kid` (OpenID Connect Core, section 10.1).
+    init(_ value: JSONValue, isAlone: Bool) throws(Unusable) {
+        guard let id = Self.id(of: value) ?? (isAlone && value["kid"] == nil ? Self.unnamed : nil) else {
+            throw Unusable(reason: "it has no 'kid', or one with a quote, backslash or control character")
+        }
         try Self.checkIsForSignatures(value)
         let verifying: VerifyingKey
         let members: [(name: String, text: String)]

@@ -34,7 +34,7 @@ package struct JSONWebKeySet: Sendable {
         var omissions: [String] = []
         for (number, value) in zip(1..., list) {
             do throws(JSONWebKey.Unusable) {
-                let key = try JSONWebKey(value)
+                let key = try JSONWebKey(value, isAlone: list.count == 1)
                 guard let earlier = taken.updateValue((number, key), forKey: key.id), earlier.key.text != key.text else { continue }
                 omissions.append("key \(earlier.number) ('\(key.id)') is left out: key \(number) has the same 'kid'")
             } catch {

@@ -59,6 +59,13 @@ package struct WebIdentityToken: Sendable {
         return value
     }
 
+    /// The issuer of a token that the caller has from a trusted source. Nothing else of the token is checked.
+    package static func issuer(of token: String) -> String? {
+        let text = Array(token.utf8)
+        let parts = text.span.bytes.pieces(of: 0..<text.count, at: ASCII.dot, countMax: 4)
+        return parts.count == 3 ? object(text, parts[1])?["iss"]?.text : nil
+    }
+
     /// Whom the provider vouches for.
     ///
     /// - Parameters:
@@ -85,7 +92,9 @@ package struct WebIdentityToken: Sendable {
         func seconds(_ name: String) throws(WebIdentityFailure) -> Int64? {
             guard let value = claims[name] else { return nil }
             // Some providers write numbers as text.
-            let seconds = if case .number(let number) = value { number.int64 } else { value.text.flatMap { Int64($0) } }
+            var seconds = value.text.flatMap { Int64($0) }
+            // RFC 7519, section 2, allows fractions.
+            if case .number(let number) = value { seconds = number.int64 ?? Double(number.text).flatMap { Int64(exactly: $0.rounded(.down)) } }
             guard let seconds else { throw .malformedTime }
             return seconds
         }

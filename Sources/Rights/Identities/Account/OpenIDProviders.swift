@@ -1,4 +1,4 @@
-internal import Policies
+package import Policies
 
 /// Somebody whose word about callers is taken: an OpenID Connect provider.
 package struct OpenIDProvider: Hashable, Sendable {
@@ -40,6 +40,8 @@ extension AccountIdentities {
     package func openIDProvider(ofIssuer url: String) -> OpenIDProvider? {
         Issuer(url: url).flatMap { openIDProviders[id: $0.name] }.map { provider($0) }
     }
+
+    package var issuers: [Issuer] { openIDProviders.all.compactMap { Issuer(provider: $0.url) } }
 
     package var allOpenIDProviders: [OpenIDProvider] { openIDProviders.all.map { provider($0) } }
 

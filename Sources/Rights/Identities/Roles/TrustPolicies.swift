@@ -4,9 +4,12 @@ package import Policies
 /// shown by ARN (iam-api.md 7.1). Release 0.4.0 stored those of other accounts by ARN, and so they stay until the policy is written again.
 extension AccountIdentities {
     func checkedTrust(_ text: String) throws(IdentityFailure) -> PolicyDocument {
-        do throws(PolicyError) { _ = try Policy(text, for: .trust) } catch { throw IdentityFailure(error) }
+        let quota: Quota
+        do throws(PolicyError) { quota = try Policy(text, for: .trust).forSignIn == nil ? .trustPolicySize : .signInTrustPolicySize } catch {
+            throw IdentityFailure(error)
+        }
         let document = PolicyDocument(try PolicyText.replacingPrincipals(in: text) { name throws(IdentityFailure) in try id(ofTrusted: name) })
-        guard PolicyText.countedCharacters(of: text) <= Quota.trustPolicySize.max, [document].fitRecord else { throw Quota.trustPolicySize.exceeded }
+        guard PolicyText.countedCharacters(of: text) <= quota.max, [document].fitRecord else { throw quota.exceeded }
         return document
     }
 

@@ -5,6 +5,9 @@ final class Condition: Sendable {
     let comparison: ConditionOperator
     let key: ConditionKey
     let values: ConditionValues
+    /// The same in lower case, if the key may stand for a ``ContextValue/address(_:isVerified:)``.
+    private let addresses: ConditionValues?
+    private let isInDeny: Bool
     /// The values as the policy has them, for explanations.
     let written: [String]
     /// Whether an operator for one value looks through a list. The issuer decides whether a claim is a list, and a Deny must hold either way.
@@ -12,19 +15,21 @@ final class Condition: Sendable {
     /// Whether the key is `aws:FederatedProvider`, whose value has several spellings.
     private let asksForProvider: Bool
 
-    /// - Parameter deniesRole: Whether the condition is part of a Deny in a trust policy.
-    init(text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues, written: [String], deniesRole: Bool) {
-        self.text = text
-        self.comparison = comparison
-        self.key = key
-        self.values = values
-        self.written = written
-        searchesLists = if case .other = key { deniesRole } else { false }
+    init(
+        text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues, addresses: ConditionValues?, written: [String],
+        isInDeny: Bool, use: PolicyUse
+    ) {
+        (self.text, self.comparison, self.key, self.written) = (text, comparison, key, written)
+        (self.values, self.addresses, self.isInDeny) = (values, addresses, isInDeny)
+        let isClaim = if case .other(let name) = key { use == .trust || !key.hasServicePrefix || name.hasSuffix(":groups") } else { false }
+        searchesLists = isInDeny && isClaim
         asksForProvider = key == .known(.federatedProvider)
     }
 
     func isMet(_ context: RequestContext, _ steps: StepBudget) -> Bool {
         let found = context(key)
+        if case .unknown? = found { return isInDeny }
+        if case .address(let text, let isVerified)? = found { return isMet(byAddress: text, isVerified: isVerified, context, steps) }
         if case .absence(let isWanted) = values { return isWanted.contains(found == nil) }
         guard let found else { return isMetWithoutKey }
         if asksForProvider, case .text(let arn) = found { return isMet(byOneOf: Issuer.spellings(ofProvider: arn), context, steps) }
@@ -35,6 +40,12 @@ final class Condition: Sendable {
         case .all: texts.allSatisfy { isMet(by: .text($0), context, steps) }
         case .any: texts.contains { isMet(by: .text($0), context, steps) }
         }
+    }
+
+    private func isMet(byAddress text: String, isVerified: Bool, _ context: RequestContext, _ steps: StepBudget) -> Bool {
+        if case .absence(let isWanted) = values { return isWanted.contains(!isVerified) }
+        let isMet = (addresses ?? values).match(.text(text), context, steps).map { $0 != comparison.isNegated } ?? false
+        return isVerified ? isMet : isMetWithoutKey || isInDeny && !comparison.isNegated && isMet
     }
 
     /// Section 3.3.

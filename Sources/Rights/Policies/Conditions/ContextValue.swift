@@ -11,12 +11,17 @@ package enum ContextValue: Hashable, Sendable {
     case time(millisecondsSince1970: Int64)
     /// The values of tags whose keys differ only in case. A decision looks at one after the other: see ``TagChoices``.
     case spellings([String])
+    /// A person's e-mail address or its domain, in lower case. It matches in any case. An unverified one is absent, except for a Deny that names it.
+    case address(String, isVerified: Bool)
+    /// The request has a value, which was not kept. Any condition on it is met in a Deny, and none in an Allow.
+    case unknown
 
     /// Its text, unless the key may have several. Of a time, the seconds since 1970, which Date conditions read, too.
     var single: String? {
         switch self {
         case .text(let text): text
-        case .texts, .spellings: nil
+        case .address(let text, let isVerified): isVerified ? text : nil
+        case .texts, .spellings, .unknown: nil
         case .time(let milliseconds): String(milliseconds / 1_000)
         }
     }

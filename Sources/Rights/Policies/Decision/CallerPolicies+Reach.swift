@@ -13,3 +13,11 @@ extension CallerPolicies {
         return beginnings
     }
 }
+
+extension CallerPolicies {
+    /// Whether nothing can take away what an Allow gives: there is no Deny, condition, boundary or session policy.
+    package var isUnconditional: Bool {
+        guard permissionsBoundary == nil, session == nil else { return false }
+        return identity.policies.lazy.flatMap(\.statements).allSatisfy { $0.isAllow && $0.conditions.isEmpty }
+    }
+}

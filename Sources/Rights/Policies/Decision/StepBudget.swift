@@ -32,9 +32,9 @@ package final class StepBudget {
         guard take(cost) else { return nil }
         let value = context(key)
         switch value {
-        case .text(let text)?: take(text.utf8.count / 8)
+        case .text(let text)?, .address(let text, _)?: take(text.utf8.count / 8)
         case .texts(let texts)?, .spellings(let texts)?: take(texts.count * 8)
-        case .time?, nil: break
+        case .time?, .unknown?, nil: break
         }
         return value
     }

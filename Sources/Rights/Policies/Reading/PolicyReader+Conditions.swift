@@ -14,10 +14,12 @@ extension PolicyReader {
                 guard !key.name.isEmpty else { throw failure(.malformed(.condition)) }
                 if !use.hasPrincipals, !key.name.contains(":") { note(.noVendor) }
                 let written = try readValues(key.value)
+                let isAddress = [":email", ":domain"].contains(where: key.name.lowercased().hasSuffix)
+                let addresses = isAddress ? compile(written.map { $0.lowercased() }, for: comparison.comparison) : nil
                 conditions.append(
                     Condition(
                         text: "\(member.name) \(key.name)", comparison: comparison, key: ConditionKey(key.name),
-                        values: compile(written, for: comparison.comparison), written: written, deniesRole: use == .trust && !isAllow))
+                        values: compile(written, for: comparison.comparison), addresses: addresses, written: written, isInDeny: !isAllow, use: use))
             }
         }
         return conditions

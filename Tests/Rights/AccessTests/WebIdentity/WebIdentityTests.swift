@@ -94,8 +94,7 @@ struct WebIdentityTests {
                 "Token audience contains more than one audience while authorized party is not present"
             ),
             (["azp": #""someone else""#], otherAudience), (["azp": #""""#], otherAudience), (["azp": "null"], invalid),
-            (["iat": "null"], "Invalid timestamp in token claims."), (["iat": "1789123688.5"], "Invalid timestamp in token claims."),
-            (["exp": "1789124598.5"], "Invalid timestamp in token claims."), (["exp": "1e99"], "Invalid timestamp in token claims."),
+            (["iat": "null"], "Invalid timestamp in token claims."), (["exp": "1e99"], "Invalid timestamp in token claims."),
             (["nbf": #""soon""#], "Invalid timestamp in token claims."),
             (["iat": "1789127298"], "Token issued in the future: 1789127298"),
             (
@@ -112,6 +111,12 @@ struct WebIdentityTests {
     func `wrong claims get AWS's answer`(claims: [String: String?], message: String) throws {
         let verdict = try verdict { for (name, value) in claims { $0.claims[name] = value } }
         #expect(verdict == .refused(code: "InvalidIdentityToken", message: message))
+    }
+
+    @Test(arguments: ["iat": "1789123688.5", "exp": "1789124598.5"])
+    func `a time may have a fraction, as RFC 7519 allows`(claim: String, time: String) throws {
+        let verdict = try verdict { $0.claims[claim] = time }
+        if case .refused = verdict { Issue.record("\(verdict)") }
     }
 
     @Test func `what is no signed token gets AWS's answer`() throws {

@@ -1,0 +1,160 @@
+internal import API
+internal import Identities
+internal import KMS
+internal import LMDB
+internal import Operator
+internal import Policies
+internal import Secrets
+internal import SignIn
+internal import State
+internal import Synchronization
+
+/// Finds stored Deny statements with a condition that no request can meet. AWS accepts such policies, so they cannot be refused.
+final class DenyFindings: Sendable {
+    static let code = "deny-never-applies"
+
+    private let node: NodeContext
+    /// The ARNs of the secrets with such a policy, by the key of the policy's row. To find one takes a walk over all secrets.
+    private let secrets = Mutex<[[UInt8]: SecretARN]>([:])
+
+    private var store: StateStore { node.store }
+
+    init(on node: NodeContext) { self.node = node }
+
+    func all() throws -> [Finding] {
+        let signIn = try store.signInSettings()
+        var known: [Issuer]?
+        func issuers() throws -> [Issuer] {
+            if let known { return known }
+            let identities = try node.services().identities
+            let providers = try identities.accountIDs().compactMap(identities.account).flatMap(\.identities.issuers)
+            known = providers + (signIn.flatMap { Issuer(url: $0.issuer) }.map { [$0] } ?? [])
+            return known ?? []
+        }
+        func rows<Source: PolicyTable>(of _: Source.Type) throws -> [(key: [UInt8], deny: IneffectiveDeny<Source>)] {
+            try store.withIndex(IneffectiveDeny<Source>.self) { index, _ in
+                index.entries.flatMap { deny, entries in entries.map { (key: $0.key, deny: deny) } }
+            }.filter { try !$0.deny.condition.canHold(under: signIn, issuers: try issuers()) }
+        }
+        var findings = try rows(of: IdentityPolicies.self).compactMap(\.deny.finding) + rows(of: KeyPolicies.self).compactMap(\.deny.finding)
+        let ofSecrets = try rows(of: SecretPolicies.self)
+        let arns = try arns(ofPolicyRows: Set(ofSecrets.map(\.key)))
+        for (key, deny) in ofSecrets {
+            guard let arn = arns[key] else { continue }
+            findings.append(deny.finding(subject: "\(arn)", owner: .secret(arn.account, arn: "\(arn)")))
+        }
+        return findings.sorted { ($0.subject, $0.text) < ($1.subject, $1.text) }
+    }
+
+    private func arns(ofPolicyRows keys: Set<[UInt8]>) throws -> [[UInt8]: SecretARN] {
+        var known = secrets.withLock { $0 }.filter { keys.contains($0.key) }
+        if known.count < keys.count { known = try store.secrets(withPolicyRows: keys) }
+        secrets.withLock { [known] in $0 = known }
+        return known
+    }
+}
+
+/// A policy in a row of some table.
+private struct StoredPolicy {
+    let policy: Policy
+    /// For a sentence: `its trust policy`.
+    let words: String
+    /// Nil if the row does not tell.
+    var holder: Holder?
+
+    struct Holder: Hashable {
+        let account: AccountID
+        let arn: String
+    }
+}
+
+private protocol PolicyTable {
+    static var table: TableDescription { get }
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy]
+}
+
+private enum IdentityPolicies: PolicyTable {
+    static var table: TableDescription { .identities }
+
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy] {
+        let accountByteCount = MemoryLayout<UInt64>.size
+        guard let account = StateKeys.number(decoding: key.span.bytes.extracting(first: accountByteCount)).flatMap({ AccountID(rawValue: $0) }),
+            let content = try store.open(store.tables.identities, key: key.span.bytes, in: txn),
+            let row = RowPolicies(key: Array(key.dropFirst(accountByteCount)), content: content)
+        else { return [] }
+        let holder = StoredPolicy.Holder(account: account, arn: "arn:\(store.scope.partition):iam::\(account):\(row.resource)")
+        return row.policies.map { StoredPolicy(policy: $0.policy, words: $0.words, holder: holder) }
+    }
+}
+
+private enum KeyPolicies: PolicyTable {
+    static var table: TableDescription { .keys }
+
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy] {
+        guard let key = try store.key(inRow: key, txn), let policy = try? Policy(stored: key.policy, for: .key) else { return [] }
+        return [StoredPolicy(policy: policy, words: "the key's policy", holder: .init(account: key.id.account, arn: key.id.arn(in: store.scope)))]
+    }
+}
+
+private enum SecretPolicies: PolicyTable {
+    static var table: TableDescription { .policies }
+
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy] {
+        guard let text = try store.open(store.tables.policies, key: key.span.bytes, in: txn),
+            let policy = try? Policy(stored: String(decoding: text, as: UTF8.self), for: .resource)
+        else { return [] }
+        return [StoredPolicy(policy: policy, words: "the secret's policy")]
+    }
+}
+
+/// A Deny that cannot apply, or only under some settings of sign-in and of identity providers.
+private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
+    let condition: DenyCondition
+    let words: String
+    let holder: StoredPolicy.Holder?
+
+    static var table: TableDescription { Source.table }
+
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
+        var groups: [Self: Timestamp] = [:]
+        for stored in try Source.policies(inRow: key, of: store, txn) {
+            for condition in stored.policy.denyConditions where !condition.canHold(under: nil, issuers: []) {
+                // A trust policy can ask for every claim of the tokens that it admits.
+                let isClaim = stored.policy.use == .trust && !condition.key.hasServicePrefix
+                if isClaim, condition.isSatisfiable, stored.policy.admitsIssuer(of: condition.key) { continue }
+                groups[Self(condition: condition, words: stored.words, holder: stored.holder)] = Timestamp(millisecondsSince1970: 0)
+            }
+        }
+        return groups
+    }
+
+    var finding: Finding? { holder.map { finding(subject: $0.arn, owner: .account($0.account)) } }
+
+    func finding(subject: String, owner: Finding.Owner) -> Finding {
+        let cause =
+            if !condition.isSatisfiable {
+                "its values do not fit the operator, or the key is a list and needs ForAnyValue"
+            } else if condition.key == .known(.multiFactorAuthAge) {
+                "nobody has a second factor until sign-in is enabled with --mfa-amr or --mfa-acr"
+            } else if condition.key.dependsOnSignIn {
+                "only people who sign in have such claims, and they do not sign in through that issuer"
+            } else if !condition.key.hasServicePrefix {
+                "no account has an identity provider of that issuer"
+            } else {
+                "no request has that key here"
+            }
+        return Finding(
+            DenyFindings.code, .warning, subject: subject, owner: owner,
+            text: "The Deny in statement \(condition.statement.prefix(100)) of \(words) never applies. It needs \(condition.text.prefix(300)), "
+                + "but \(cause).",
+            advice: "Correct the condition, or remove the statement. Until then it forbids nothing.", isConfidential: true)
+    }
+}
+
+extension DenyCondition {
+    /// - Parameter issuers: All that callers may have a token of.
+    fileprivate func canHold(under signIn: SignInSettings?, issuers: @autoclosure () throws -> [Issuer]) rethrows -> Bool {
+        guard isSatisfiable, key.canBePresent(under: signIn) else { return false }
+        return try key.hasServicePrefix || key.dependsOnSignIn || issuers().contains { $0.claim(askedBy: key) != nil }
+    }
+}

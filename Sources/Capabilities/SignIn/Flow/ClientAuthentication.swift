@@ -1,0 +1,29 @@
+internal import Encodings
+internal import Providers
+
+/// How the cluster shows its client secret to the provider (RFC 6749, section 2.3.1). Discovery lists what a provider supports, but a client
+/// may be registered for only one of these.
+enum ClientAuthentication: Sendable {
+    case basic
+    case post
+    /// For providers that do not undo the percent-encoding which the standard requires in HTTP Basic.
+    case unencodedBasic
+
+    /// - Parameter known: What the provider accepted last.
+    static func order(id: String, secret: String?, _ discovery: Discovery, known: Self?) -> (first: Self, others: [Self]) {
+        guard let secret else { return (.post, []) }
+        let listed = discovery.list("token_endpoint_auth_methods_supported") ?? []
+        let first = known ?? (listed.contains("client_secret_basic") || !listed.contains("client_secret_post") ? .basic : .post)
+        let all: [Self] = [.basic, .post] + ((id + secret).percentEncoded == id + secret ? [] : [.unencodedBasic])
+        return (first, all.filter { $0 != first })
+    }
+
+    func credentials(id: String, secret: String?) -> (authorization: String?, form: [(name: String, value: String)]) {
+        guard let secret else { return (nil, [("client_id", id)]) }
+        return switch self {
+        case .basic: ("Basic " + "\(id.percentEncoded):\(secret.percentEncoded)".base64, [])
+        case .unencodedBasic: ("Basic " + "\(id):\(secret)".base64, [])
+        case .post: (nil, [("client_id", id), ("client_secret", secret)])
+        }
+    }
+}

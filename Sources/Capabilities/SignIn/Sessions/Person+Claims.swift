@@ -1,0 +1,141 @@
+internal import API
+package import Access
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+package import JSON
+internal import Policies
+package import State
+
+/// From what the provider has sent to a ``Person``.
+extension Person {
+    /// They protect the exchange, and say nothing about the person.
+    private static let unkeptClaims = ["nonce", "at_hash", "c_hash", "s_hash"]
+    private static let essentialClaims = Set(["sub", "aud", "groups", "email", "domain", "auth_time", InternalClaim.omittedClaims] + nameClaims)
+
+    /// - Parameters:
+    ///   - identity: From an ID token whose signature and nonce are verified.
+    ///   - userinfo: The answer of the userinfo endpoint, if the settings ask for it.
+    ///   - isUsed: Whether a trust policy asks for a claim. Called only if not all claims can be kept.
+    package init(
+        _ identity: WebIdentity, userinfo: JSONValue?, settings: SignInSettings, at now: Timestamp, isUsed: (String) -> Bool = { _ in false }
+    ) throws(SignInFailure) {
+        guard identity.issuer == settings.issuer, identity.audience == settings.clientId else { throw .settingsChanged }
+        var sources = [identity.claims]
+        if let userinfo {
+            guard let claims = try? Claims(userinfo, audience: identity.audience), claims["sub"] == .one(identity.subject) else {
+                throw .unusableClaims("The provider's userinfo is not about the person in its ID token.")
+            }
+            sources.append(claims)
+        }
+        let values = sources.map { source in source.values.merging(source.nested.filter { !source.unreadable.contains($0.key) }) { top, _ in top } }
+        // To count them as none would get around a Deny.
+        let groups = settings.groupsClaim.lowercased()
+        let isUnreadable = sources.map { $0.unreadable.contains { groups == $0 || groups.hasPrefix($0 + ".") } }
+        // Userinfo may make up for a token that has no room for the groups.
+        guard !isUnreadable.contains(true) || values.last?[groups] != nil else {
+            throw .unusableClaims("The provider did not send the claim \(settings.groupsClaim) as a list of names; there may be too many groups.")
+        }
+        try self.init(
+            token: values[0], userinfo: values.dropFirst().first ?? [:], listedRoles: identity.roles,
+            unreadable: Set(sources.flatMap(\.unreadable)).filter { values.last?[$0] == nil && $0.utf8.count <= 255 }.sorted(), settings: settings,
+            at: now, isUsed: isUsed)
+    }
+
+    /// - Parameters:
+    ///   - token: Its claims, by name in lower case.
+    ///   - userinfo: The same. It adds the claims that the token lacks, and adds to its lists and its groups.
+    ///   - unreadable: The names of claims that were sent in a form which policies cannot compare.
+    package init(
+        token: [String: Claims.Value], userinfo: [String: Claims.Value] = [:], listedRoles: [String]? = nil, unreadable: [String] = [],
+        settings: SignInSettings, at now: Timestamp, isUsed: (String) -> Bool = { _ in false }
+    ) throws(SignInFailure) {
+        guard case .one(let subject)? = token["sub"], (1...255).contains(subject.utf8.count) else {
+            throw .unusableClaims("The provider's claim sub must have 1 to 255 bytes.")
+        }
+        var claims = token.merging(userinfo) { first, second in
+            if case .list = first, case .list = second { .list(Self.union(first, second)) } else { first }
+        }
+        claims["amr"] = token["amr"] ?? userinfo["amr"]
+        let groups = Self.union(token[settings.groupsClaim.lowercased()], userinfo[settings.groupsClaim.lowercased()])
+        guard groups.count <= Self.groupCountMax else {
+            throw .unusableClaims("The provider sent \(groups.count) groups, and \(Self.groupCountMax) are the limit. It must filter them.")
+        }
+        // Anybody who once had an address of a company can keep a private Google account under it. Only accounts of the company have `hd`.
+        let isPrivate = Issuer(url: settings.issuer)?.name == "accounts.google.com" && token["hd"] == nil
+        var email = Self.verifiedEmail(token) ?? Self.verifiedEmail(userinfo)
+        if isPrivate, !["gmail.com", "googlemail.com"].contains(email?.split(separator: "@").last) { email = nil }
+
+        var (sentName, isUnverified) = (email ?? subject, false)
+        if let claim = settings.nameClaim {
+            guard case .one(let text)? = claims[claim.lowercased()], !text.isEmpty else {
+                throw .unusableClaims("The provider sent no claim \(claim), which names the person here.")
+            }
+            // Some providers never say whether an address is verified. The operator who chose this claim vouches for those.
+            let isMarkedUnverified = isPrivate || [token, userinfo].contains { ($0["email_verified"] ?? .one("true")) != .one("true") }
+            (sentName, isUnverified) = (text, claim.lowercased() == "email" && isMarkedUnverified && text.lowercased() != email)
+        }
+        let name = Self.sessionName(sentName, isUnverified: isUnverified, subject: subject)
+        let unverified = Self.union(token["email"], userinfo["email"]).filter { $0.lowercased() != email && $0.utf8.count <= 254 }
+        claims[InternalClaim.sentName] = name == sentName || sentName.utf8.count > 255 ? nil : .one(sentName)
+        claims[InternalClaim.unverifiedAddresses] = unverified.isEmpty ? nil : .list(Array(unverified.prefix(2)))
+        claims["groups"] = groups.isEmpty ? nil : .list(groups)
+        claims["email"] = email.map { .one($0) }
+        claims["domain"] = isPrivate ? nil : email?.split(separator: "@").last.map { .one(String($0)) }
+        for claim in Self.unkeptClaims { claims[claim] = nil }
+        let omitted = unreadable.filter { !Self.essentialClaims.contains($0) }
+        claims[InternalClaim.omittedClaims] = omitted.isEmpty ? nil : .list(omitted)
+        let (methods, levels) = (token["amr"]?.texts ?? [], token["acr"]?.texts ?? [])
+        self.init(
+            attempt: SecureRandom.bytes(Self.attemptByteCount), verifiedAt: now, issuer: settings.issuer, audience: settings.clientId,
+            subject: subject, name: name,
+            hasSecondFactor: methods.contains(where: settings.mfaAmr.contains) || levels.contains(where: settings.mfaAcr.contains),
+            listedRoles: listedRoles, claims: claims)
+        try omitLargeClaims(unless: isUsed)
+    }
+
+    /// Drops unused claims, the largest first, until the person fits. Their names stay, so that a Deny which asks for one still applies.
+    private mutating func omitLargeClaims(unless isUsed: (String) -> Bool) throws(SignInFailure) {
+        var excess = byteCount - Self.byteCountMax
+        guard excess > 0 else { return }
+        excess += 64
+        var omitted = claims[InternalClaim.omittedClaims]?.texts ?? []
+        let sizes = claims.map { (name: $0.key, byteCount: $0.value.texts.reduce(0) { $0 + $1.utf8.count }) }
+        for (name, byteCount) in sizes.sorted(by: { $0.byteCount > $1.byteCount }).prefix(100) where excess > 0 {
+            guard !Self.essentialClaims.contains(name), !isUsed(name) else { continue }
+            claims[name] = nil
+            omitted.append(name)
+            excess -= byteCount
+        }
+        claims[InternalClaim.omittedClaims] = .list(omitted)
+        guard byteCount <= Self.byteCountMax else {
+            throw .unusableClaims("The claims that are used here are longer than \(Self.byteCountMax) bytes. The provider must send fewer groups.")
+        }
+    }
+
+    private var byteCount: Int {
+        var bytes: [UInt8] = []
+        write(to: &bytes)
+        return bytes.count
+    }
+
+    private static func union(_ first: Claims.Value?, _ second: Claims.Value?) -> [String] {
+        let known = Set(first?.texts ?? [])
+        return (first?.texts ?? []) + (second?.texts ?? []).filter { !known.contains($0) }
+    }
+
+    /// Only ASCII: other letters can pass for those of another address once their case is folded.
+    private static func verifiedEmail(_ claims: [String: Claims.Value]) -> String? {
+        guard claims["email_verified"] == .one("true"), case .one(let text)? = claims["email"], text.isVisibleASCII, text.utf8.count <= 254 else {
+            return nil
+        }
+        let parts = text.split(separator: "@", omittingEmptySubsequences: false)
+        return parts.count == 2 && !parts.contains("") ? text.lowercased() : nil
+    }
+
+    /// A name that has to be changed, or that may be a colleague's, ends with a digest of the subject, so that two people do not share it.
+    private static func sessionName(_ text: String, isUnverified: Bool, subject: String) -> String {
+        guard let stem = Session.SignIn.stem(ofRewritten: text) ?? (isUnverified ? text.prefix(51) + "-" : nil) else { return text }
+        return stem + Base64URL.encode(Array(SignInKey.digest(Array(subject.utf8)).prefix(9)))
+    }
+}

@@ -1,0 +1,184 @@
+"""A Deny on people holds in trust, identity and secret policies, also in derived sessions. One that can never apply is a finding."""
+# Tests name the imported fixtures as arguments.
+# ruff: noqa: F811
+from __future__ import annotations
+
+import json
+import time
+
+import pytest
+
+from support import audit
+from support.findings import shown
+from support.functions import policy
+from support.identities import as_somebody
+from support.keys import make_key, outcome
+from support.marks import LONG
+from support.node import ACCOUNT, new_name
+from support.sign_in import enable, sign_in
+from support.sign_in_flow import add_person, cluster, create_role, first, provider, role_page, scripted, trust_statement  # noqa: F401
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("signin", "explain")
+
+NODE_COUNT = 1
+DENIED = "AccessDeniedException"
+NEVER_APPLIES = "deny-never-applies"
+SETTINGS = ("--mfa-amr", "otp", "--userinfo")
+CHAIN = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}
+DENY_READ = {"Effect": "Deny", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
+COLLEAGUE = {"email": "ann@example.org", "email_verified": True, "groups": ["staff"], "realm_access": {"roles": ["staff"]}, "amr": ["otp"]}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def settings(cluster, scripted) -> None:
+    enable(cluster.nodes[0], scripted, *SETTINGS)
+
+
+def deny_in_secret(node, condition: dict) -> str:
+    """The ARN of a new secret whose policy denies reading."""
+    arn = node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
+    node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy({**DENY_READ, "Principal": "*", "Condition": condition}))
+    return arn
+
+
+def readers(node, provider, sub: str, role: str) -> list:
+    """Clients of the person's session, and of a session derived from it."""
+    login = sign_in(node, provider, sub, role)
+    return [login.client(), as_somebody(node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"])]
+
+
+def assert_deny_holds(node, provider, condition: dict, denied: str, colleague: str, userinfo: dict | None = None) -> None:
+    """In each kind of policy the condition stops the subject `denied`, whose userinfo may differ from the token, and not `colleague`."""
+    role, guarded = create_role(node, provider, CHAIN), create_role(node, provider, trust_statement(provider, condition, "Deny"))
+    chained = create_role(node, provider, CHAIN, {**CHAIN, "Effect": "Deny", "Condition": condition})
+    by_identity = node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
+    document = policy({**DENY_READ, "Resource": by_identity, "Condition": condition})
+    node.client(service="iam").put_role_policy(RoleName=role.rsplit("/", 1)[1], PolicyName="deny", PolicyDocument=document)
+    by_secret = deny_in_secret(node, condition)
+
+    def results(sub: str) -> dict:
+        login = sign_in(node, provider, sub, role)
+        derived = as_somebody(node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"])
+        found = {
+            f"{kind} policy, {session} session": outcome(client.get_secret_value, SecretId=arn)
+            for kind, arn in (("identity", by_identity), ("secret", by_secret)) for session, client in (("own", login.client()), ("derived", derived))
+        }
+        found["trust policy, AssumeRole"] = outcome(login.client("sts").assume_role, RoleArn=chained, RoleSessionName="derived")
+        found["trust policy, sign-in"] = "ok" if guarded in role_page(node, provider, sub).roles else DENIED
+        return found
+
+    assert not {place: result for place, result in results(colleague).items() if result != "ok"}
+    provider.userinfo = userinfo or {}
+    assert not {place: result for place, result in results(denied).items() if not result.startswith("AccessDenied")}
+    assert not [finding for finding in shown(node, NEVER_APPLIES) if finding["subject"] in (role, guarded, chained, by_secret)]
+
+
+@pytest.mark.parametrize("operator, key, value, claims", [
+    pytest.param("StringEquals", "email", "Bob.Smith@example.org", {"email": "Bob.Smith@example.org"}, id="address as sent"),
+    pytest.param("StringEquals", "email", "BOB@example.org", {"email": "bob@Example.ORG"}, id="address in another case", marks=LONG),
+    pytest.param("StringLike", "email", "*@Partner.example", {"email": "bob@PARTNER.example"}, id="address by pattern", marks=LONG),
+    pytest.param("StringNotEquals", "email", "Ann@Example.org", {"email": "bob@example.org"}, id="all but one address", marks=LONG),
+    pytest.param("StringEquals", "email", "Bob@example.org", {"email": "bob@example.org", "email_verified": False}, id="unverified", marks=LONG),
+    pytest.param("StringEquals", "domain", "Partner.example", {"email": "bob@partner.EXAMPLE"}, id="domain", marks=LONG),
+    pytest.param("ForAnyValue:StringEquals", "groups", "contractors", {"groups": ["staff", "contractors"]}, id="group"),
+    pytest.param("StringEquals", "groups", "contractors", {"groups": ["staff", "contractors"]}, id="group without ForAnyValue", marks=LONG),
+    pytest.param("ForAnyValue:StringEquals", "realm_access.roles", "temp", {"realm_access": {"roles": ["temp"]}}, id="nested claim", marks=LONG),
+])
+def test_a_deny_on_a_claim(first, provider, operator, key, value, claims):
+    denied, colleague = add_person(provider, **{**COLLEAGUE, **claims}), add_person(provider, **COLLEAGUE)
+    assert_deny_holds(first, provider, {operator: {f"{provider.host}:{key}": value}}, denied, colleague)
+
+
+@LONG
+def test_a_deny_on_the_subject(first, provider):
+    denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
+    assert_deny_holds(first, provider, {"StringEquals": {f"{provider.host}:sub": denied}}, denied, colleague)
+
+
+@LONG
+def test_a_deny_on_a_group_that_only_userinfo_has(first, provider):
+    denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
+    condition = {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}
+    assert_deny_holds(first, provider, condition, denied, colleague, userinfo={"groups": ["staff", "contractors"]})
+
+
+@LONG
+def test_a_deny_on_a_group_from_a_nested_groups_claim(first, provider):
+    denied, colleague = (add_person(provider, realm_access={"roles": [group]}) for group in ("contractors", "staff"))
+    enable(first, provider, "--groups-claim", "realm_access.roles")
+    try:
+        assert_deny_holds(first, provider, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}, denied, colleague)
+    finally:
+        enable(first, provider, *SETTINGS)
+
+
+@LONG
+def test_a_deny_on_the_age_of_the_second_factor(first, provider):
+    denied, colleague = add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 7200), add_person(provider, **COLLEAGUE)
+    assert_deny_holds(first, provider, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}}, denied, colleague)
+
+
+@LONG
+def test_the_second_factor_ages_during_a_session(first, provider):
+    arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
+    role = create_role(first, provider, CHAIN)
+    clients = readers(first, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role)
+
+    def reads() -> set[str]:
+        return {outcome(client.get_secret_value, SecretId=arn) for client in clients for _ in range(3)}
+
+    assert reads() == {"ok"}
+    wait_for(lambda: reads() == {DENIED}, 15, "the Deny to apply", every=0.3)
+
+
+def test_a_deny_on_everybody_who_signs_in(first, provider):
+    arn = deny_in_secret(first, {"Bool": {"conclave:SignIn": "true"}})
+    clients = [*readers(first, provider, add_person(provider, **COLLEAGUE), create_role(first, provider, CHAIN)), first.client()]
+    assert [outcome(client.get_secret_value, SecretId=arn) for client in clients] == [DENIED, DENIED, "ok"]
+
+
+@LONG
+def test_batches_and_explain_agree_with_a_deny_on_a_group(first, provider):
+    arn = deny_in_secret(first, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}})
+    role = create_role(first, provider, CHAIN)
+    for group, decision, count in [("staff", "allowed", 1), ("contractors", "explicit_deny", 0)]:
+        sub = add_person(provider, groups=[group])
+        for client in readers(first, provider, sub, role):
+            assert len(client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]) == count
+        done = audit.run(first, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn)
+        assert json.loads(done.stdout)["decision"] == decision
+
+
+def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first, provider):
+    def findings() -> dict[str, dict]:
+        return {finding["subject"]: finding for finding in shown(first, NEVER_APPLIES)}
+
+    iam, user = first.client(service="iam"), new_name("user-")
+    in_vpc = {"StringEquals": {"aws:SourceVpc": "vpc-1"}}
+    user_arn = iam.create_user(UserName=user)["User"]["Arn"]
+    iam.put_user_policy(UserName=user, PolicyName="deny", PolicyDocument=policy({**DENY_READ, "Sid": "InVpc", "Condition": in_vpc}))
+    secret = deny_in_secret(first, {"ForAnyValue:StringEquals": {"other.example.org:groups": "contractors"}})
+    role = create_role(first, provider, trust_statement(provider, {"Bool": {"conclave:SignedIn": "true"}}, "Deny"))
+    key = make_key(first, {"Effect": "Deny", "Principal": "*", "Action": "kms:Decrypt", "Resource": "*", "Condition": in_vpc})
+    # A negated condition is met without the key, so this Deny applies.
+    deny_in_secret(first, {"StringNotEquals": {"aws:SourceVpc": "vpc-1"}})
+    expected = {user_arn: "'InVpc'", secret: "other.example.org:groups", role: "conclave:SignedIn", key: "aws:SourceVpc"}
+    wait_for(lambda: set(findings()) == set(expected), 15, "a finding for each policy", every=0.3)
+    for subject, finding in findings().items():
+        assert finding["severity"] == "warning" and expected[subject] in finding["text"], finding
+
+    iam.delete_user_policy(UserName=user, PolicyName="deny")
+    first.client().delete_resource_policy(SecretId=secret)
+    wait_for(lambda: set(findings()) == {role, key}, 15, "the corrected policies to be no findings", every=0.3)
+
+
+@LONG
+def test_a_deny_on_the_second_factors_age_is_a_finding_while_no_factor_counts(first, provider):
+    arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
+    enable(first, provider)
+    try:
+        assert "--mfa-amr" in wait_for(lambda: shown(first, NEVER_APPLIES, arn), 15, "the finding", every=0.3)[0]["text"]
+    finally:
+        enable(first, provider, *SETTINGS)
+    wait_for(lambda: not shown(first, NEVER_APPLIES, arn), 15, "the finding to end", every=0.3)

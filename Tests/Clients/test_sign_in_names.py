@@ -1,0 +1,144 @@
+"""`sign-in end`, `audit search` and `access explain` find a person by any name that the provider sent."""
+# Tests name the imported fixtures as arguments.
+# ruff: noqa: F811
+from __future__ import annotations
+
+import json
+import shlex
+
+import pytest
+
+from support import audit
+from support.functions import policy
+from support.keys import outcome
+from support.marks import LONG, long_cases
+from support.node import ACCOUNT, Node, new_name
+from support.operator import conclave, refusal
+from support.sign_in import Browser, Login, Refused, ScriptedProvider, enable, sign_in
+from support.sign_in_flow import add_person, cluster, create_role, error_of, first, provider, scripted  # noqa: F401
+
+pytestmark = pytest.mark.about("signin", "explain", "audit")
+
+NODE_COUNT = 1
+GONE = "UnrecognizedClientException"
+
+
+@pytest.fixture(scope="module")
+def role(cluster, scripted) -> str:
+    return create_role(cluster.nodes[0], scripted)
+
+
+@pytest.fixture(scope="module")
+def secret_name(cluster) -> str:
+    return cluster.nodes[0].client().create_secret(Name=new_name(), SecretString="x")["Name"]
+
+
+@pytest.fixture
+def name_claim(first, provider):
+    """Sets --name-claim for one test."""
+    yield lambda claim: enable(first, provider, "--name-claim", claim)
+    enable(first, provider)
+
+
+def explain(node: Node, name: str, secret: str):
+    return audit.run(node, "access", "explain", "--principal", name, "--action", "GetSecretValue", "--resource", secret)
+
+
+def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, secret: str, name: str, **claims) -> None:
+    login, bystander = (sign_in(node, provider, add_person(provider, **own), role) for own in (claims, {"preferred_username": "bystander"}))
+    for session in (login, bystander):
+        session.client().get_secret_value(SecretId=secret)
+    found = audit.told(node, "audit", "search", "--principal", name, "--action", "GetSecretValue")
+    assert [record["userIdentity"]["arn"] for record in found] == [login.arn]
+    assert len(audit.records(node, "--principal", name, "--action", "SignIn")) == 1
+    answer = explain(node, name, secret)
+    assert answer.returncode == 0 and json.loads(answer.stdout)["decision"] == "allowed", answer.stderr
+    (ended,) = audit.told(node, "sign-in", "end", name)
+    assert (ended["ended_sessions"], ended["people"]) == (1, [login.arn.rsplit("/", 1)[1]])
+    assert error_of(login.renew) == (401, "TOKEN_EXPIRED")
+    assert [outcome(session.client().get_secret_value, SecretId=secret) for session in (login, bystander)] == [GONE, "ok"]
+
+
+@pytest.mark.parametrize("name", ["sean.o'brien@example.org", *long_cases("jürgen@example.org", "guest_x.com#EXT#@example.org", "Ann Lee")])
+def test_a_name_that_a_session_name_cannot_hold(first, provider, role, secret_name, name_claim, name):
+    name_claim("preferred_username")
+    assert_found_and_ended(first, provider, role, secret_name, name, preferred_username=name)
+
+
+@pytest.mark.parametrize("name, claims", [
+    ("dave@example.org", {"email": "Dave@example.org"}),
+    pytest.param("o'neil@example.org", {"email": "o'neil@example.org", "email_verified": True}, marks=LONG),
+    pytest.param("erin@example.org", {"email": "erin@example.org", "email_verified": False}, marks=LONG),
+    pytest.param("fay@corp.example", {"email": "f.g@example.org", "email_verified": True, "upn": "fay@corp.example"}, marks=LONG),
+], ids=["no email_verified", "apostrophe", "unverified", "upn"])
+def test_a_name_other_than_the_session_name(first, provider, role, secret_name, name, claims):
+    assert_found_and_ended(first, provider, role, secret_name, name, **claims)
+
+
+def test_an_unverified_address_does_not_give_a_colleagues_identity(first, provider, role, secret_name, name_claim):
+    name_claim("email")
+    address = "carol@example.org"
+    subs = [add_person(provider, email=address, email_verified=is_verified) for is_verified in (True, False)]
+    carol, other = (sign_in(first, provider, sub, role) for sub in subs)
+    assert carol.arn.endswith(f"/{address}") and other.arn != carol.arn
+    guarded = first.client().create_secret(Name=new_name(), SecretString="x")["Name"]
+    deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
+    for key in ("aws:SourceIdentity", f"{provider.host}:email"):
+        first.client().put_resource_policy(SecretId=guarded, ResourcePolicy=policy({**deny, "Condition": {"StringNotEquals": {key: address}}}))
+        assert [outcome(login.client().get_secret_value, SecretId=guarded) for login in (carol, other)] == ["ok", "AccessDeniedException"]
+    assert json.loads(explain(first, address, guarded).stdout)["decision"] == "allowed"
+    assert audit.told(first, "sign-in", "end", address)[0]["ended_sessions"] == 2
+
+
+@LONG
+def test_explain_asks_for_a_subject_if_two_people_have_the_name(first, provider, role, secret_name):
+    subs = [add_person(provider, name="Kim Park") for _ in range(2)]
+    for sub in subs:
+        sign_in(first, provider, sub, role)
+    message = refusal(explain(first, "Kim Park", secret_name))
+    assert "2 people" in message and all(sub in message for sub in subs)
+    assert json.loads(explain(first, subs[0], secret_name).stdout)["decision"] == "allowed"
+
+
+def test_end_from_a_laptop_and_its_warning(first, provider, role):
+    address, laptop = "gus@example.org", first.client_environment()
+    login = sign_in(first, provider, add_person(provider, email=address), role)
+    missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
+    assert missed.returncode == 0 and "Warning: no session was ended" in missed.stderr and f"Did you mean {address}?" in missed.stdout, missed
+    assert outcome(login.client().list_secrets) == "ok"
+    done = conclave("sign-in", "end", address, **laptop)
+    assert done.returncode == 0 and "Ended 1 session" in done.stdout and "other accounts" in done.stderr and "Warning" not in done.stderr, done
+    assert (outcome(login.client().list_secrets), error_of(login.renew)) == (GONE, (401, "TOKEN_EXPIRED"))
+    again = conclave("sign-in", "end", address, "--data-dir", first.data, "--format", "json")
+    assert (again.returncode, json.loads(again.stdout)["ended_sessions"]) == (0, 0) and "Warning: no session was ended" in again.stderr
+
+
+@LONG
+def test_end_from_a_laptop_needs_the_right_and_ends_everybody_with_the_name(first, provider, role):
+    logins = [sign_in(first, provider, add_person(provider, name="Lee Chen"), role) for _ in range(2)]
+    iam, user = first.client(service="iam"), new_name("user-")
+    iam.create_user(UserName=user)
+    key = iam.create_access_key(UserName=user)["AccessKey"]
+    laptop = {**first.client_environment(), "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+    assert "conclave:EndSignInSessions" in refusal(conclave("sign-in", "end", "Lee Chen", **laptop))
+    assert {outcome(login.client().list_secrets) for login in logins} == {"ok"}
+    allow = {"Effect": "Allow", "Action": "conclave:EndSignInSessions", "Resource": "*"}
+    iam.put_user_policy(UserName=user, PolicyName="end", PolicyDocument=policy(allow))
+    assert json.loads(conclave("sign-in", "end", "lee chen", "--format", "json", **laptop).stdout)["ended_sessions"] == 2
+    assert {outcome(login.client().list_secrets) for login in logins} == {GONE}
+
+
+def test_end_by_an_unverified_address_also_stops_the_choice_of_a_role(first, provider, role):
+    browser = Browser(first, provider)
+    page = browser.role_page(Login(first).url(), add_person(provider, email="hal@example.org"))
+    audit.told(first, "sign-in", "end", "hal@example.org")
+    with pytest.raises(Refused, match="Sign in again"):
+        browser.choose(page, role)
+
+
+def test_explain_quotes_the_address_in_its_command(first, provider, role):
+    address = "x`id`$home|y@example.org"
+    sign_in(first, provider, add_person(provider, email=address, email_verified=True), role)
+    done = audit.run(first, "access", "explain", "--principal", address, "--action", "SignIn", "--resource", "admin")
+    (advice,) = [change for change in json.loads(done.stdout)["changes"] if "conclave sign-in grant" in change]
+    assert f"--email {shlex.quote(address)}" in advice and ACCOUNT in advice

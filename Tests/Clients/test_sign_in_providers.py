@@ -1,0 +1,222 @@
+"""Sign-in with large teams, with the tokens and client registrations of common providers, and with a provider that refuses."""
+# Tests name the imported fixtures as arguments.
+# ruff: noqa: F811
+from __future__ import annotations
+
+import json
+import time
+
+import pytest
+
+from support import audit
+from support.findings import shown
+from support.functions import call, policy
+from support.keys import outcome
+from support.marks import LONG
+from support.node import ACCOUNT, Node, new_name
+from support.operator import conclave, refusal
+from support.sign_in import Login, ScriptedProvider, SigningKey, enable, sign_in
+from support.sign_in_flow import (  # noqa: F401
+    add_person,
+    assert_refused,
+    browser,
+    changed,
+    check,
+    cluster,
+    create_role,
+    first,
+    login,
+    provider,
+    reconfigured,
+    role_page,
+    scripted,
+    trust_statement,
+)
+from support.sign_in_providers import json_reply
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("signin")
+
+NODE_COUNT = 1
+PAYMENTS = f"arn:aws:iam::{ACCOUNT}:role/payments"
+
+
+def administer(node: Node, *arguments: object) -> None:
+    done = conclave("sign-in", *arguments, **node.client_environment())
+    assert done.returncode == 0, done.stderr
+
+
+def trust(node: Node, role: str) -> list[dict]:
+    return node.client(service="iam").get_role(RoleName=role)["Role"]["AssumeRolePolicyDocument"]["Statement"]
+
+
+def is_admitted(node: Node, provider: ScriptedProvider, role: str, address: str) -> bool:
+    page = role_page(node, provider, add_person(provider, email=address, email_verified=True))
+    return f"arn:aws:iam::{ACCOUNT}:role/{role}" in page.roles
+
+
+def run_enable(node: Node, provider: ScriptedProvider, *more: object):
+    return conclave(
+        "sign-in", "enable", "--data-dir", node.data, "--issuer", provider.url, "--client-id", provider.client_id, "--client-secret-file",
+        provider.secret_file, "--public-url", node.endpoint, "--ca-file", provider.ca_file, *more)
+
+
+# -- Grants
+
+
+@pytest.mark.parametrize("count", [9, pytest.param(200, marks=LONG)])
+def test_many_grants_on_one_role_and_revoking_one(first, provider, count):
+    role, addresses = new_name("role-"), [f"given.family{number}@department.example.org" for number in range(count)]
+    for address in addresses:
+        administer(first, "grant", "--email", address, "--role", role)
+    administer(first, "revoke", "--email", addresses[4], "--role", role)
+    granted = [address for statement in trust(first, role) for address in statement["Condition"]["StringEquals"][f"{provider.host}:email"]]
+    assert granted == addresses[:4] + addresses[5:]
+    assert [is_admitted(first, provider, role, addresses[index]) for index in (0, 4, -1)] == [True, False, True]
+
+
+@LONG
+@pytest.mark.usefixtures("reconfigured")
+def test_a_grant_that_gains_a_second_factor_leaves_the_shared_statement(first, provider):
+    enable(first, provider, "--mfa-amr", "otp")
+    role, (ann, bob) = new_name("role-"), ("ann@shared.example", "bob@shared.example")
+    for whom in [("--email", ann), ("--email", bob), ("--group", bob), ("--email", bob, "--require-mfa")]:
+        administer(first, "grant", *whom, "--role", role)
+    assert [is_admitted(first, provider, role, address) for address in (ann, bob)] == [True, False]
+    administer(first, "revoke", "--email", bob, "--role", role)
+    assert [json.dumps(statement).count(bob) for statement in trust(first, role)] == [0, 1]
+    assert is_admitted(first, provider, role, ann)
+
+
+# -- Claims, keys and cookies
+
+
+@LONG
+@pytest.mark.usefixtures("reconfigured")
+def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, provider):
+    enable(first, provider, "--userinfo")
+    groups = [f"acme/{number:041}" for number in range(250)]
+    developer = "https://gitlab.org/claims/groups/developer"
+    provider.userinfo = {"groups": groups, "groups_direct": groups[:-1], developer: groups[:-2], "projects": groups + groups[:50]}
+    role, sub = create_role(first, provider), add_person(provider)
+    # The largest claim is kept, since a trust policy asks for it.
+    condition = {"Bool": {"conclave:SignIn": "true"}, "ForAnyValue:StringEquals": {f"{provider.host}:projects": groups[0]}}
+    first.client(service="iam").update_assume_role_policy(
+        RoleName=role.rsplit("/", 1)[1], PolicyDocument=policy(trust_statement(provider, condition)))
+    client = sign_in(first, provider, sub, role).client()
+    secret = first.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
+    for claim, value, expected in [
+        ("groups", "other", "ok"), ("projects", "other", "ok"), ("groups", groups[-1], "AccessDeniedException"),
+        ("groups_direct", groups[0], "AccessDeniedException"), ("groups_direct", "other", "AccessDeniedException"),
+    ]:
+        deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
+        deny["Condition"] = {"ForAnyValue:StringEquals": {f"{provider.host}:{claim}": value}}
+        first.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(deny))
+        assert outcome(client.get_secret_value, SecretId=secret) == expected, (claim, value)
+
+
+def test_cookies_of_sibling_hosts(first, browser, login):
+    browser.cookies.update({f"sibling{number}": "v" * 4000 for number in range(6)})
+    assert browser.open(f"{first.endpoint}/console").status == 200
+    assert login.redeem(login.code_of(browser.choose(browser.role_page(login.url(), "alice"), "payments"))).arn.endswith("/alice@example.org")
+
+
+@pytest.mark.usefixtures("reconfigured")
+@pytest.mark.parametrize("claim, claims", [
+    pytest.param("realm_access.roles", {"realm_access": {"roles": ["payments"]}}, id="Keycloak"),
+    pytest.param("urn:zitadel:iam:org:project:roles", {"urn:zitadel:iam:org:project:roles": {"payments": {"1": "a.org"}}}, id="Zitadel", marks=LONG),
+    pytest.param("https://example.org/groups", {"https://example.org/groups": ["payments"]}, id="dots in a name", marks=LONG),
+])
+def test_groups_in_nested_and_object_claims(first, provider, claim, claims):
+    enable(first, provider, "--groups-claim", claim)
+    assert PAYMENTS in role_page(first, provider, add_person(provider, **claims)).roles
+
+
+def test_times_with_fractions(first, provider):
+    now = int(time.time())
+    provider.claims = {"iat": now - 0.25, "nbf": now - 0.25, "exp": now + 600.5}
+    assert PAYMENTS in role_page(first, provider, "alice").roles
+    provider.claims = {"exp": "soon"}
+    assert "iat, exp or nbf" in role_page(first, provider, "alice").text
+
+
+class KeyWithoutID(SigningKey):
+    def sign(self, header: dict, claims: dict) -> str:
+        return super().sign({}, claims)
+
+
+@LONG
+@pytest.mark.usefixtures("reconfigured")
+def test_a_single_key_without_kid(first, provider):
+    provider.signer = KeyWithoutID()
+    provider.faults["/keys"] = lambda: json_reply({"keys": [provider.signer.jwk]})
+    assert check(first)[0] == 0
+    assert PAYMENTS in role_page(first, provider, "alice").roles
+
+
+@pytest.mark.parametrize("behaviour", [{"registered_method": "client_secret_post"}, {"decodes_basic": False}], ids=["post", "Basic not decoded"])
+def test_the_client_authenticates_as_the_provider_needs(first, provider, behaviour):
+    if "registered_method" in behaviour:
+        provider.discovery = {"token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post"]}
+    vars(provider).update(behaviour)
+    assert check(first)[0] == 0
+    assert PAYMENTS in role_page(first, provider, "alice").roles
+    calls = provider.calls["/token"]
+    assert PAYMENTS in role_page(first, provider, "alice").roles
+    assert provider.calls["/token"] == calls + 1, "the node remembers the method"
+
+
+# -- Diagnosis
+
+
+def test_a_refused_person_sees_their_groups(first, provider):
+    provider.add_person("refused", groups=["/pay", "<b>ops</b>"])
+    assert_refused(role_page(first, provider, "refused"), 403, "'/pay', '<b>ops</b>'")
+    provider.add_person("refused")
+    assert_refused(role_page(first, provider, "refused"), 403, "--userinfo")
+
+
+@LONG
+@pytest.mark.usefixtures("reconfigured")
+def test_enable_warns_if_the_scopes_lack_email(first, provider):
+    without, complete = (run_enable(first, provider, "--scope", "groups", *more) for more in ((), ("--scope", "email")))
+    assert without.returncode == 0 and "Without --scope email" in without.stderr
+    assert (complete.returncode, complete.stderr) == (0, "")
+
+
+@LONG
+def test_invalid_grant_is_logged_with_its_error_codes(make_node, provider):
+    # The log has one line for each reason in an interval, so the node must not have refused a code before.
+    node = make_node().start()
+    enable(node, provider)
+    provider.faults["/token"] = lambda: json_reply({"error": "invalid_grant", "error_description": "private text", "error_codes": [53003]}, 400)
+    assert_refused(role_page(node, provider, "alice"), 400, "a rule of the provider")
+    wait_for(lambda: "invalid_grant, error_codes 53003" in node.log.read_text(), 10, "the log line")
+    assert "private text" not in node.log.read_text()
+
+
+def test_failing_sign_ins_are_a_finding_until_one_succeeds(first, provider, browser):
+    assert role_page(first, provider, "alice").roles
+    for _ in range(3):
+        assert browser.request(changed(browser.callback_url(Login(first).url(), "alice"), code="invented")).status == 400
+    assert not shown(first, "sign-in-failing"), "a stranger must not be able to cause the finding"
+    provider.faults["/token"] = lambda: json_reply({"error": "invalid_client"}, 401)
+    for _ in range(3):
+        assert "client id or secret" in role_page(first, provider, "alice").text
+    (finding,) = wait_for(lambda: shown(first, "sign-in-failing"), 15, "the finding", every=0.3)
+    assert finding["severity"] == "warning" and "invalid_client" in finding["text"] and "conclave sign-in check" in finding["advice"]
+    provider.behave()
+    assert role_page(first, provider, "alice").roles
+    wait_for(lambda: not shown(first, "sign-in-failing"), 15, "the finding to end", every=0.3)
+
+
+@pytest.mark.usefixtures("reconfigured")
+def test_enable_tests_a_new_client_id_before_it_ends_sessions(first, provider, monkeypatch):
+    session = sign_in(first, provider, "alice")
+    message = refusal(run_enable(first, provider, "--client-id", "mistyped"))
+    assert "sessions are kept" in message and "--force" in message and provider.client_secret not in message
+    assert call(first, "DescribeSignIn")["settings"]["client_id"] == provider.client_id and session.renew().answer["accessToken"]
+    with monkeypatch.context() as patch:
+        patch.setattr(provider, "client_id", "renamed")
+        enable(first, provider)
+        assert audit.told(first, "sign-in", "sessions")[0]["sessions"] == []

@@ -1,0 +1,100 @@
+"""Sign-in through a real OpenID Connect provider: Vault's."""
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from types import SimpleNamespace
+from urllib.parse import urlencode, urlsplit
+
+import pytest
+
+from support import audit
+from support.company import certify
+from support.functions import policy
+from support.keys import outcome
+from support.node import Node, new_name
+from support.operator import conclave
+from support.sign_in import Browser, Login, enable
+from support.sign_in_flow import check, error_of, grant
+from support.waiting import wait_for
+from test_import_real_vault import Server
+
+pytestmark = [pytest.mark.about("signin"), pytest.mark.real]
+
+PROVIDER = "identity/oidc/provider/company"
+SCOPES = {"email": '{"email": {{identity.entity.metadata.email}}}', "groups": '{"groups": {{identity.entity.groups.names}}}'}
+
+
+@pytest.fixture
+def vault(tmp_path: Path) -> Iterator[Server]:
+    with ExitStack() as stack:
+        server = Server(tmp_path / "vault", certify(tmp_path, "root"), stack)
+        keys = server.call("sys/init", {"secret_shares": 1, "secret_threshold": 1})
+        server.token = keys["root_token"]
+        server.call("sys/unseal", {"key": keys["keys"][0]})
+        wait_for(lambda: server.ask("GET", "/v1/sys/health")[0] == 200, 120, "an active node", every=0.2)
+        yield server
+
+
+def register_client(vault: Server, node: Node, secret_file: Path) -> SimpleNamespace:
+    """Returns what `enable` and `Browser` need to know of a provider."""
+    for name, template in SCOPES.items():
+        vault.call(f"identity/oidc/scope/{name}", {"template": template})
+    vault.call("identity/oidc/client/conclave", {"redirect_uris": [f"{node.endpoint}/v1/callback"], "assignments": ["allow_all"]})
+    client = vault.call("identity/oidc/client/conclave", method="GET")["data"]
+    vault.call(PROVIDER, {"allowed_client_ids": [client["client_id"]], "scopes_supported": list(SCOPES)})
+    secret_file.write_text(client["client_secret"])
+    return SimpleNamespace(
+        url=f"{vault.url}/v1/{PROVIDER}", host=urlsplit(vault.url).netloc, ca_file=vault.root, client_id=client["client_id"], secret_file=secret_file)
+
+
+def add_person(vault: Server, name: str) -> tuple[str, str]:
+    """The id of the person's entity, and their Vault token."""
+    vault.call(f"auth/userpass/users/{name}", {"password": "password"})
+    login = vault.call(f"auth/userpass/login/{name}", {"password": "password"})["auth"]
+    vault.call(f"identity/entity/id/{login['entity_id']}", {"metadata": {"email": f"{name}@example.org"}})
+    return login["entity_id"], login["client_token"]
+
+
+def sign_in(vault: Server, node: Node, provider: SimpleNamespace, token: str) -> Login:
+    """conda-forge's Vault has no web pages, so this calls the API behind the page of the authorization endpoint."""
+    browser, login = Browser(node, provider), Login(node)
+    target = urlsplit(browser.request(login.url()).location)
+    assert target.netloc == provider.host
+    status, body, _ = vault.ask("GET", f"/v1/{PROVIDER}/authorize?{target.query}", **{"X-Vault-Token": token})
+    assert status == 200, body
+    page = browser.request(f"{node.endpoint}/v1/callback?{urlencode(json.loads(body))}")
+    assert page.status == 200, page.text
+    return login.redeem(login.code_of(browser.choose(page, "payments")))
+
+
+def test_a_person_signs_in_reads_is_denied_by_group_and_is_ended_by_address(vault: Server, make_node, tmp_path: Path) -> None:
+    node = make_node(options=audit.AUDITED).start()
+    provider = register_client(vault, node, tmp_path / "client-secret")
+    vault.call("sys/auth/userpass", {"type": "userpass"})
+    (ann, anns_token), (bob, bobs_token) = add_person(vault, "ann"), add_person(vault, "bob")
+    vault.call("identity/group", {"name": "payments", "member_entity_ids": [ann, bob]})
+    vault.call("identity/group", {"name": "contractors", "member_entity_ids": [bob]})
+
+    enable(node, provider, "--scope", "email", "--scope", "groups", "--name-claim", "email")
+    grant(node, "payments", "payments")
+    assert conclave("access", "grant", "--role", "payments", "--read", "payments/*", **node.client_environment()).returncode == 0
+    status, checks = check(node)
+    assert status == 0 and {result for _, result in checks} == {"ok"}, checks
+    logins = [sign_in(vault, node, provider, token) for token in (anns_token, bobs_token)]
+    assert [login.arn.rsplit("/", 1)[1] for login in logins] == ["ann@example.org", "bob@example.org"]
+    secret = node.client().create_secret(Name=new_name("payments/"), SecretString="x")["ARN"]
+
+    def reads() -> list[str]:
+        return [outcome(login.client().get_secret_value, SecretId=secret) for login in logins]
+
+    assert reads() == ["ok", "ok"]
+    condition = {"ForAnyValue:StringEquals": {f"{provider.url.removeprefix('https://')}:groups": "contractors"}}
+    deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*", "Condition": condition}
+    node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(deny))
+    assert reads() == ["ok", "AccessDeniedException"]
+
+    assert audit.told(node, "sign-in", "end", "bob@example.org")[0]["ended_sessions"] == 1
+    assert reads() == ["ok", "UnrecognizedClientException"] and error_of(logins[1].renew) == (401, "TOKEN_EXPIRED")
