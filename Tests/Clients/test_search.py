@@ -183,11 +183,11 @@ def test_bad_input(node: Node, members: dict, code: str) -> None:
     assert ask(node, "SearchSecrets", **members).json["__type"] == code
 
 
-def test_a_search_is_on_record(own_node: Node) -> None:
+def test_a_search_is_on_record_without_its_text(own_node: Node) -> None:
     own_node.client().create_secret(Name="prod/stripe")
     call(own_node, "SearchSecrets", Text="stripe")
     record = json.dumps(awaited(own_node, "SearchSecrets"))
-    assert "stripe" in record and "found" in record
+    assert "stripe" not in record and "found" in record
 
 
 def test_a_mistyped_name_gets_only_suggestions_that_the_caller_may_see(shop: Shop, ana: Somebody) -> None:

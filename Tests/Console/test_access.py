@@ -1,5 +1,6 @@
 """Users, groups, roles, policies, access keys, and who is signed in."""
 import json
+import re
 
 import pytest
 from botocore.exceptions import ClientError
@@ -145,7 +146,7 @@ def test_the_list_of_users_finds_any_part_of_a_name_and_asks_only_about_its_page
     console.enter("Search users", names[21][3:])
     console.lists([names[21], f"team-{name}"])
     expect(console.row(names[21])).to_contain_text("New, inactiveNever")
-    assert console.page.url.endswith(f"?q={names[21][3:]}")
+    assert re.search(r"#/access/users\?search=[0-9a-f]{8}$", console.page.url)
     console.enter("Search users", MARKUP)
     console.sees("No user matches.")
 

@@ -1,5 +1,6 @@
 """The list of secrets: search, folders, states, the quick search, and changes to several secrets."""
 import json
+import re
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
@@ -71,15 +72,31 @@ def test_folders_and_any_part_of_a_name(console, shop):
     console.enter("Search", "sTRIp")
     found = [shop + SHOP[2], shop + SHOP[4]]
     console.lists(found)
-    assert console.page.url.endswith(f"#/secrets?folder={shop}&q=sTRIp")
+    assert re.search(rf"#/secrets\?folder={shop}&search=[0-9a-f]{{8}}$", console.page.url)
+    assert console.page.locator("a[href*=sTRIp]").count() == 0
     console.follow(found[0])
     console.back()
     console.lists(found)
+    # The search text is only in memory.
     console.page.reload()
-    console.lists(found)
+    console.lists(["prod/", "staging/"])
     console.enter("Search", MARKUP)
     console.sees("No secret matches", MARKUP)
     assert not calls(console, "GetSecretValue")
+
+
+@LONG
+def test_search_text_is_in_no_url_and_ends_with_the_session(window, shop):
+    console, leaked = window().load("secrets", folder=shop).sign_in(), new_value()
+    console.enter("Search", leaked)
+    console.sees("No secret matches", leaked)
+    addresses = [console.page.url]
+    console.follow("Search all folders")
+    console.sees("No secret matches", leaked)
+    assert not [url for url in (*addresses, console.page.url, *(request.url for request in console.requests)) if leaked in url]
+    console.press("Sign out")
+    console.sign_in().go("secrets", search=addresses[0].rpartition("search=")[2])
+    expect(console.control("Search", "searchbox")).to_have_value("")
 
 
 @LONG

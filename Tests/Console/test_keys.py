@@ -36,6 +36,26 @@ def test_a_key_is_made_rotated_used_and_disabled(console, node, sm, name):
 
 
 @LONG
+def test_each_service_is_offered_only_its_own_managed_key(window, node, name):
+    kms = node.client(service="kms")
+    kms.create_alias(AliasName=f"alias/{name}", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+    console = window().load("keys").sign_in()
+    for page, query, managed in (("new", {}, "alias/aws/secretsmanager"), ("parameters", {"create": "/"}, "alias/aws/ssm")):
+        console.go(page, **query)
+        expect(console.page.locator(f"datalist option[value='alias/{name}']")).to_have_count(1)
+        assert [option.get_attribute("value") for option in console.page.locator("datalist option[value^='alias/aws/']").all()] == [managed]
+
+
+@LONG
+def test_the_managed_key_of_parameters_has_no_actions(window):
+    console = window().load("keys", "alias/aws/ssm").sign_in()
+    expect(console.front.locator("h1")).to_have_text("alias/aws/ssm")
+    console.sees("The cluster", "Enabled", "auto-ssm-1")
+    for label in ("Disable", "Schedule deletion", "Rotate now", "Set a schedule", "Turn off", "Edit key policy"):
+        expect(console.control(label)).to_have_count(0)
+
+
+@LONG
 def test_a_taken_alias_makes_no_key(window, node, name):
     kms = node.client(service="kms")
     kms.create_alias(AliasName=f"alias/{name}", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])

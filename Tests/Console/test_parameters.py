@@ -42,8 +42,7 @@ def test_folders_search_and_pages(console, node, ssm, path):
     console.sees("51 parameters", "2 folders, 1 parameter · 53 parameters in all")
     console.enter("Search", "sTRIPE")
     console.lists(["pay/eu/Stripe-key"])
-    console.page.reload()
-    console.lists(["pay/eu/Stripe-key"])
+    assert "sTRIPE" not in console.page.url
     console.follow("pay/eu/Stripe-key")
     console.back()
     expect(console.control("Search", "searchbox")).to_have_value("sTRIPE")

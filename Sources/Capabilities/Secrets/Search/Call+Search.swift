@@ -14,7 +14,7 @@ extension Call {
     }
 
     private func finish(_ search: Search) throws(APIError) -> Reply<NameWalk> {
-        try offload { try search.advanced(for: self) }.flatMap { search throws(APIError) in
+        try offload(holding: search.byteCount) { try search.advanced(for: self) }.flatMap { search throws(APIError) in
             search.walk.isDone ? .now(search.walk) : try finish(search)
         }
     }
@@ -29,18 +29,15 @@ private struct Search: Sendable {
     /// With the reach that they were found for.
     var ranges: (reach: Set<[UInt8]>, ranges: NameRanges)?
 
+    var byteCount: Int { walk.byteCount + (ranges?.ranges.beginnings.reduce(0) { $0 + $1.count + 48 } ?? 0) }
+
     /// One step further. The step is repeated if the caller's rights change meanwhile: what it found may be newer than the right to know it.
     func advanced(for call: Call) throws(APIError) -> Search {
-        var search = self
-        var rights = try call.services.authorizer.rights(of: call)
-        for _ in 0..<Authorizer.attemptsMax {
-            search.walk = walk
+        try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
+            var search = self
             try call.store.ask { try search.step(in: $0, call, rights) }
-            let newest = try call.services.authorizer.rights(of: call)
-            if newest.basis == rights.basis { return search }
-            rights = newest
+            return search
         }
-        throw .throttled
     }
 
     private mutating func step(in store: StateStore, _ call: Call, _ rights: CallerRights) throws {
@@ -53,5 +50,12 @@ private struct Search: Sendable {
             let check = try AccessCheck(call, rights, on: .secret(.here(address), id: facts.arn, facts: facts)) { _ in nil }
             return try check.isAllowed(Self.action)
         }
+    }
+}
+
+extension NameWalk {
+    /// About how much memory the records that were found hold.
+    package var byteCount: Int {
+        records.lazy.flatMap { $0.tags ?? [] }.reduce(records.count * 4_096) { $0 + $1.key.rawValue.utf8.count + $1.value.utf8.count }
     }
 }

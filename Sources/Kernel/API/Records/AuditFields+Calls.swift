@@ -35,6 +35,11 @@ extension AuditFields {
         add(.accessKey, caller.accessKeyID)
     }
 
+    /// Lets a search find a person's records by any name that the provider sent. Only the first `callerName` of a record is shown.
+    package mutating func add(otherNames names: [String]) {
+        for name in names where !all(.callerName).contains(name) { add(.callerName, name) }
+    }
+
     mutating func add(type: String, name: String) {
         add(.callerType, type)
         add(.callerName, name)

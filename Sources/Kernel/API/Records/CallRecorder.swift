@@ -3,8 +3,8 @@ package import AuditRecords
 package import AuditTrail
 internal import HTTPServer
 internal import NIOCore
-package import State
-package import Synchronization
+internal import State
+internal import Synchronization
 internal import Threads
 
 /// Makes the records of calls. Safe from any thread.
@@ -20,8 +20,6 @@ package final class CallRecorder: Sendable {
 
     package let trail: Trail
     package let cluster: any ClusterTrails
-    /// Searches of the trail that are under way, by account.
-    package let lookups = Mutex<[AccountID: Int]>([:])
     private let strangers = Mutex(Strangers())
     private let shares: Mutex<RefusalShares>
     /// What each record of a caller says of that caller. The principal is held, so that no other one gets its address.
@@ -50,6 +48,7 @@ package final class CallRecorder: Sendable {
         if let known = callers.value(for: ObjectIdentifier(caller)) { return known.fields }
         var fields = AuditFields()
         fields.add(caller: caller, in: services.scope)
+        if let signIn = caller.session?.signIn, let person = try? services.identities.person(behind: signIn) { fields.add(otherNames: person.names) }
         callers.insert((caller, fields), for: ObjectIdentifier(caller))
         return fields
     }

@@ -31,7 +31,7 @@ function questionsOf(record) {
 /** A sentence, which may end with a policy. */
 function change(text) {
   const [, words, policy] = text.match(/^(.*?)(\{"Version".*\})?$/s);
-  return h("li", words, policy && h("pre", policy));
+  return h("li", words.replaceAll("-url ENDPOINT", `-url '${location.origin}'`), policy && h("pre", policy));
 }
 
 function decision(answer) {

@@ -56,10 +56,11 @@ function fix(finding) {
   const [, sentence, command] = finding.advice.match(ADVICE) ?? [undefined, finding.advice];
   if (page) return [!command && sentence && h("p.quiet", sentence), h("p.fix", page)];
   if (!command) return h("p.quiet", sentence);
+  const filled = command.replace(/\b(ITS_)?DIRECTORY\b/g, "/var/lib/conclave").replaceAll("-url ENDPOINT", `-url '${location.origin}'`);
   const where = command.includes("ITS_DIRECTORY") ? "that node" : command.includes("--data-dir") && "any node";
   return [
     sentence && h("p.quiet", sentence),
-    copyable(command.replace(/\b(ITS_)?DIRECTORY\b/g, "/var/lib/conclave"), `the command for ${finding.code}, ${finding.subject}`),
+    copyable(filled, `the command for ${finding.code}, ${finding.subject}`),
     where && h("small", `Run it on ${where}, with its data directory.`),
   ];
 }

@@ -16,7 +16,9 @@ const listAliases = () => all(kms, "ListAliases", "Aliases");
 /** `read` gives undefined for the account's default key. */
 export function keyChooser(value, defaultKey = DEFAULT_KEY) {
   const key = input({ value, placeholder: defaultKey });
-  const names = listAliases().then((aliases) => aliases.map((alias) => alias.AliasName));
+  // Each service can use only its own managed key.
+  const isUsable = (name) => name === defaultKey || !name.startsWith("alias/aws/");
+  const names = listAliases().then((aliases) => aliases.map((alias) => alias.AliasName).filter(isUsable));
   const hint = "Optional. The alias, ID or ARN of a KMS key.";
   return { element: [field("Encryption key", key, hint), suggestions(key, names)], read: () => key.value.trim() || undefined };
 }

@@ -1,13 +1,24 @@
 // What pages are put together from.
 
 import { now } from "../api/node.js";
+import { session } from "../api/session.js";
 import { button } from "./actions.js";
 import { fill, h } from "./dom.js";
 import { problem } from "./problem.js";
 
 const LIVE_MILLISECONDS = 2_000;
 
-function queryOf(values) {
+/** Search text may be a secret value, so it stays in memory. Addresses, which browsers store and synchronize, have only a random key for it. */
+const searches = new Map();
+session.addEventListener("end", ({ detail: { keepsInput } }) => keepsInput || searches.clear());
+
+function keyOfSearch(text) {
+  if (!searches.has(text)) searches.set(text, crypto.randomUUID().slice(0, 8));
+  return searches.get(text);
+}
+
+function queryOf({ q, ...others }) {
+  const values = { ...others, search: q && keyOfSearch(q) };
   const text = String(new URLSearchParams(Object.entries(values).filter(([, value]) => value || value === 0))).replaceAll("%2F", "/");
   return text && `?${text}`;
 }
@@ -18,8 +29,12 @@ export function address(...parts) {
   return `#/${parts.map(encodeURIComponent).join("/")}${queryOf(query)}`;
 }
 
-/** The query of the present address. */
-export const asked = () => Object.fromEntries(new URLSearchParams(location.hash.replace(/^[^?]*/, "")));
+/** The query of the present address. `q` is the search text. */
+export function asked() {
+  const { search, ...query } = Object.fromEntries(new URLSearchParams(location.hash.replace(/^[^?]*/, "")));
+  const [q] = [...searches].find(([, key]) => key === search) ?? [];
+  return q ? { ...query, q } : query;
+}
 
 /** Replaces the query, without a new page or an entry in the history. */
 export const keepInAddress = (query) => history.replaceState(null, "", (location.hash.split("?")[0] || "#/") + queryOf(query));

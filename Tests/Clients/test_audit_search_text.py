@@ -1,0 +1,55 @@
+"""Search text may be a leaked value, so no audit record has it."""
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from support.audit import AUDITED, records
+from support.denials import signed
+from support.keys import user
+from support.node import MARKER, Node
+from support.operator import conclave
+
+pytestmark = pytest.mark.about("audit", "secretsmanager", "parameterstore")
+
+# Valid everywhere, with characters that filters refuse, and longer than any limit.
+TEXTS = [MARKER, f"{MARKER}$%&", MARKER * 100]
+SEARCHES = {
+    "SearchSecrets": ("conclave", lambda text: {"Text": text}),
+    "SearchParameters": ("conclave", lambda text: {"Text": text}),
+    "ListSecrets": ("secretsmanager", lambda text: {"Filters": [{"Key": "all", "Values": [text]}]}),
+    "BatchGetSecretValue": ("secretsmanager", lambda text: {"Filters": [{"Key": "name", "Values": [text]}]}),
+    "DescribeParameters": ("ssm", lambda text: {"ParameterFilters": [{"Key": "Name", "Option": "Contains", "Values": [text]}]}),
+}
+
+
+@pytest.fixture(scope="module")
+def audited(tmp_path_factory):
+    node = Node(tmp_path_factory.mktemp("search-text"), options=AUDITED)
+    try:
+        node.init()
+        yield node.start()
+    finally:
+        node.end()
+
+
+@pytest.mark.parametrize("operation", SEARCHES)
+def test_a_search_is_recorded_without_its_text(audited, operation):
+    service, members = SEARCHES[operation]
+    allowed, refused = user(audited, "*"), user(audited)
+    statuses = [signed(audited, who.credentials, service, operation, members(text)).status for who in (allowed, refused) for text in TEXTS]
+    assert statuses[0] == 200 and statuses[2] == 400
+    found = records(audited, "--action", operation)
+    assert len(found) == len(statuses) and [record for record in found if MARKER in json.dumps(record)] == []
+
+
+def test_secret_list_records_no_text(audited):
+    who = user(audited, "*")
+    key = {"AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"]}
+    # A value in Base64 may contain slashes.
+    for text in (MARKER, f"{MARKER}/x+y=="):
+        done = conclave("secret", "list", text, **{**audited.client_environment(), **key})
+        assert done.returncode == 0, done.stderr
+    found = records(audited, "--principal", who.arn)
+    assert len(found) >= 2 and [record for record in found if MARKER in json.dumps(record)] == []
