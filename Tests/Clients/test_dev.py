@@ -108,7 +108,8 @@ def test_the_printed_lines_reach_a_first_secret(dev: Callable[..., Dev]) -> None
     assert running.environment_file.stat().st_mode & 0o777 == 0o600
     boto3 = "import boto3; print(boto3.client('secretsmanager').get_secret_value(SecretId='my/first')['SecretString'])"
     assert running.shell(running.lines[0], f'python -c "{boto3}"') == "something to hide\n"
-    stale = ("AWS_ENDPOINT_URL_KMS", "AWS_ENDPOINT_URL_SSM", "AWS_ENDPOINT_URL_CLOUDTRAIL", "AWS_DEFAULT_PROFILE")
+    services = ("SECRETS_MANAGER", "SSM", "KMS", "IAM", "STS", "LAMBDA", "CLOUDTRAIL", "SIGNIN")
+    stale = (*(f"AWS_ENDPOINT_URL_{service}" for service in services), "AWS_DEFAULT_PROFILE")
     assert running.shell(*(f"export {name}=old" for name in stale), running.lines[0], *(f'printf %s "${name}"' for name in stale)) == ""
     # Conclave's own commands find the node, too.
     root = re.search(r"AWS_ACCESS_KEY_ID=(.*)", running.environment_file.read_text())

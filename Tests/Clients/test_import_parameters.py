@@ -109,6 +109,12 @@ def test_a_second_run_adds_what_the_source_has_gained(ssm, source):
     assert source.take("--overwrite") == {"a": "overwritten"} and contents(ssm, name) == contents(there, name)
 
 
+def test_a_list_comes_with_a_pattern_for_its_items(ssm, source):
+    name = f"{new_path()}/ports"
+    put(source.ssm, name, Type="StringList", Value="80,443", AllowedPattern="^[0-9]+$")
+    assert source.take() == {"ports": "created"} and contents(ssm, name) == contents(source.ssm, name)
+
+
 def test_a_parameter_with_a_history_of_its_own_is_kept_unless_overwritten(ssm, source):
     path, there = new_path(), source.ssm
     old, new = put(there, f"{path}/other"), put(there, f"{path}/other")

@@ -47,6 +47,7 @@ def test_keys_that_are_made_at_the_same_time_are_all_there(kms):
 @pytest.mark.parametrize(("given", "text"), [
     ("x", "Invalid keyId 'x'"), ("ä" * 18, f"Invalid keyId '{'ä' * 18}'"), ("arn:aws:kms", "Invalid arn arn:aws:kms"),
     (UNKNOWN, f"Key '{HERE}:key/{UNKNOWN}' does not exist"), (f"arn:aws:kms:eu-north-1:{ACCOUNT}:key/{UNKNOWN}", "Invalid arn eu-north-1"),
+    ("mrk-" + "a1" * 16, f"Key '{HERE}:key/mrk-{'a1' * 16}' does not exist"), ("mrk-a1", "Invalid keyId 'mrk-a1'"),
     pytest.param("alias/" + "n" * 2000, f"Alias {HERE}:alias/{'n' * 2000} is not found.", id="long alias"),
 ])
 def test_what_names_no_key(kms, given, text):
@@ -163,12 +164,41 @@ def test_aliases(node, kms, key):
     assert outcome(kms.describe_key, KeyId=alias) == outcome(kms.delete_alias, AliasName=alias) == "NotFoundException"
 
 
-def test_the_default_key_can_only_be_looked_at(kms):
-    shown = kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]
-    key = shown["KeyId"]
-    assert shown["KeyManager"] == "AWS" and key in [row["TargetKeyId"] for row in listed(kms, "list_aliases", "Aliases")]
-    assert outcome(kms.disable_key, KeyId=key) == outcome(kms.encrypt, KeyId=key, Plaintext=b"x") == DENIED
-    assert outcome(kms.put_key_policy, KeyId=key, Policy=key_policy()) == DENIED
+@pytest.mark.parametrize("alias", ["alias/aws/secretsmanager", "alias/aws/ssm"])
+def test_a_managed_key_is_listed_and_read_only(kms, key, alias):
+    shown = kms.describe_key(KeyId=alias)["KeyMetadata"]
+    managed = shown["KeyId"]
+    assert (shown["KeyManager"], shown["KeyState"]) == ("AWS", "Enabled")
+    assert all(kms.describe_key(KeyId=given)["KeyMetadata"] == shown for given in (managed, shown["Arn"], f"{HERE}:{alias}"))
+    assert [row["AliasName"] for row in listed(kms, "list_aliases", "Aliases") if row["TargetKeyId"] == managed] == [alias]
+    assert [row["AliasName"] for row in kms.list_aliases(KeyId=managed)["Aliases"]] == [alias]
+    assert [row["KeyArn"] for row in listed(kms, "list_keys", "Keys") if row["KeyId"] == managed] == [shown["Arn"]]
+    assert json.loads(kms.get_key_policy(KeyId=managed)["Policy"])["Id"].startswith("auto-" + alias.rpartition("/")[2])
+    assert kms.list_grants(KeyId=managed)["Grants"] == kms.list_resource_tags(KeyId=managed)["Tags"] == []
+    assert outcome(kms.get_key_rotation_status, KeyId=managed) == "ok"
+    for call, members in [
+        (kms.disable_key, {}), (kms.schedule_key_deletion, {}), (kms.rotate_key_on_demand, {}), (kms.encrypt, {"Plaintext": b"x"}),
+        (kms.put_key_policy, {"Policy": key_policy()}), (kms.update_key_description, {"Description": "d"}),
+        (kms.tag_resource, {"Tags": [{"TagKey": "k", "TagValue": "v"}]}),
+        (kms.create_grant, {"GranteePrincipal": f"arn:aws:iam::{ACCOUNT}:root", "Operations": ["Decrypt"]}),
+    ]:
+        assert outcome(call, KeyId=managed, **members) == DENIED, call
+    assert outcome(kms.create_alias, AliasName=new_name("alias/"), TargetKeyId=managed) == DENIED
+    assert outcome(kms.delete_alias, AliasName=alias) == outcome(kms.update_alias, AliasName=alias, TargetKeyId=key) == "NotAuthorizedException"
+    assert kms.describe_key(KeyId=alias)["KeyMetadata"] == shown
+
+
+def test_a_denied_decrypt_names_the_key_only_in_its_own_account(node, kms):
+    ann, bob = user(node), user(node, "kms:*")
+    key = make_key(node, let(bob.arn, "kms:Decrypt", Effect="Deny"))
+    blob = kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
+    for caller, reason in [
+        (ann, "because no identity-based policy allows the kms:Decrypt action"), (bob, "with an explicit deny in a resource-based policy"),
+    ]:
+        with refusal(DENIED, f"User: {caller.arn} is not authorized to perform: kms:Decrypt on resource: {key} {reason}"):
+            caller.kms.decrypt(CiphertextBlob=blob)
+    with refusal(DENIED, containing=["on the resource associated with this ciphertext because the resource does not exist"]):
+        neighbour(node).kms.decrypt(CiphertextBlob=blob)
 
 
 def test_the_policy_of_the_key_comes_first(node, kms, key):

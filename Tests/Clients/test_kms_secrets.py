@@ -79,7 +79,9 @@ def test_keys_that_a_secret_cannot_get(node, sm, kms, key, secret, name):
     kms.disable_key(KeyId=disabled)
     kms.schedule_key_deletion(KeyId=pending)
     foreign = other.kms.create_key()["KeyMetadata"]["Arn"]
+    of_parameters = kms.describe_key(KeyId="alias/aws/ssm")["KeyMetadata"]
     for given, code, words in [
+        *((given, "InvalidParameterException", "invalid KMS key") for given in ("alias/aws/ssm", of_parameters["KeyId"], of_parameters["Arn"])),
         ("alias/none", "InvalidParameterException", f"invalid KMS key: Alias arn:aws:kms:{REGION}:{ACCOUNT}:alias/none is not found. (Service"),
         (key.replace(REGION, "eu-north-1"), "InvalidParameterException", "Invalid arn eu-north-1"),
         (foreign.split("/")[1], "InvalidParameterException", "does not exist"),

@@ -71,6 +71,7 @@ def test_filters_by_path(ssm, root):
     assert leaves(found(where("Type", "String", option="BeginsWith"))) == "Number list"
     assert leaves(found(where("KeyId", "alias/aws/ssm"))) == leaves(found(where("KeyId", "alias/", option="BeginsWith"))) == "secure"
     assert leaves(found(where("Type", "String"), where("KeyId", "alias/aws/ssm"))) == ""
+    assert found(where("tag:team", "nobody")) == found() != []
     [labelled] = found(where("Label", "old"))
     assert (labelled["Value"], labelled["Version"], labelled.get("Selector")) == ("1", 1, None)
 
@@ -99,7 +100,8 @@ def test_bad_filters(ssm):
     key, option = "The following filter key is not valid: {}. Valid filter keys include: {}.", "The following filter option is not valid: {}."
     for call, filters, code, text in [
         (describe, [where("Label", "a")], "InvalidFilterKey", key.format("Label", "[Path, Name, Type, KeyId, Tier, DataType]")),
-        *((by_path, [where(name, "a")], "InvalidFilterKey", key.format(name, "[Type, KeyId, Label]")) for name in ("Name", "Tier", "tag:a")),
+        *((by_path, [where(name, "a")], "InvalidFilterKey", key.format(name, "[Type, KeyId, Label]")) for name in ("Name", "Tier")),
+        (by_path, [where("Type", "Str", option="BeginsWith")], "InvalidFilterValue", None),
         *((call, [where("Type", "String", option="Contains")], "InvalidFilterOption",
            option.format("Contains") + " Valid options include: [BeginsWith, Equals].") for call in (describe, by_path)),
         (by_path, [where("Label", "a", option="BeginsWith")], "InvalidFilterOption",

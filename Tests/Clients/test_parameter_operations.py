@@ -145,6 +145,18 @@ def test_a_notification_is_a_finding_and_an_event_and_the_expiry_deletes(node, s
     wait_for(lambda: not findings.shown(node, "parameter-expires-soon"), findings.SECONDS, "the finding to end", every=0.5)
 
 
+@LONG
+def test_a_coming_expiry_is_a_finding_without_a_notification(node, ssm):
+    soon, distant = new_path(), new_path()
+    put(ssm, distant, Tier="Advanced", Policies=json.dumps([expiration(days=1)]))
+    # The finding shows in the last quarter of the version's life.
+    put(ssm, soon, Tier="Advanced", Policies=json.dumps([expiration(seconds=20)]))
+    [finding] = wait_for(lambda: findings.shown(node, "parameter-expires-soon", arn(node, soon)), findings.SECONDS, "the finding", every=0.5)
+    assert finding["severity"] == "warning" and "will be deleted at" in finding["text"]
+    assert not findings.shown(node, "parameter-expires-soon", arn(node, distant))
+    ssm.delete_parameters(Names=[soon, distant])
+
+
 def test_explain_knows_the_tags_and_the_key_of_a_parameter(node, ssm):
     name, key = new_path(), make_key(node)
     put(ssm, name, Tags=tag_list(team="blue"))
@@ -236,3 +248,18 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
             assert put(writer, name, Type="SecureString") == get(reader, name)["Value"]
     finally:
         cluster.end()
+
+
+@LONG
+def test_a_list_whose_pattern_needs_a_comma_stays_writable_after_the_upgrade(make_node):
+    node, pair, mismatch = make_node(binary=previous("--last")).start(), "^[0-9]+,[0-9]+$", "ParameterPatternMismatchException"
+    put(node.client(service="ssm"), "/pair", Type="StringList", Value="80,443", AllowedPattern=pair)
+    node.stop()
+    node.binary = executable()
+    ssm = node.start().client(service="ssm")
+    put(ssm, "/pair", Type="StringList", Value="81,444")
+    # Terraform sends the pattern with each write.
+    put(ssm, "/pair", Type="StringList", Value="82,445", AllowedPattern=pair)
+    assert outcome(ssm.put_parameter, Name="/pair", Value="82,x", Overwrite=True) == mismatch
+    assert outcome(ssm.put_parameter, Name="/new", Type="StringList", Value="80,443", AllowedPattern=pair) == mismatch
+    assert [one["Value"] for one in history(ssm, "/pair")] == ["80,443", "81,444", "82,445"]

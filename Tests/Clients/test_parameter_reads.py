@@ -156,3 +156,17 @@ def test_a_key_that_is_disabled_or_missing(node, ssm, name):
         ending = rf".+ \(Service: AWSKMS; Status Code: 400; Error Code: {cause}; Request ID: [\w-]+; Proxy: null\)"
         assert re.fullmatch(ending, caught.value.response["Error"]["Message"])
     assert ssm.get_parameter(Name=name)["Parameter"]["Version"] == 1
+
+
+def test_get_parameters_answers_with_the_blanks_around_a_name(node):
+    ssm, name = node.client(service="ssm"), new_path()
+    value = put(ssm, name)
+    assert [(one["Name"], one["Value"]) for one in ssm.get_parameters(Names=[f" {name} "])["Parameters"]] == [(f" {name} ", value)]
+
+
+def test_reserved_and_public_names_cannot_be_read(node):
+    ssm = node.client(service="ssm")
+    with refusal("AccessDeniedException", "No access to reserved parameter name: aws/x."):
+        ssm.get_parameter(Name="/aws/x")
+    with refusal("ParameterNotFound", containing=["none of AWS's public parameters"]):
+        ssm.get_parameter(Name="/aws/service/global-infrastructure/regions/us-east-1")

@@ -148,3 +148,30 @@ def test_only_a_key_of_ones_own_needs_rights_in_kms(node, name, tier, action):
     put(plain, f"{name}/below", **secure)
     put(node.client(service="ssm"), f"{name}/below", KeyId=key, **secure)
     assert outcome(reader.get_parameters_by_path, Path=name, WithDecryption=True) == DENIED
+
+
+@pytest.mark.parametrize("denied", ["Delete*", "DeleteParameter", "DeleteParameters"])
+def test_a_deny_of_deletion_refuses_an_expiration(node, ssm, name, denied):
+    expires = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])}
+    writer = User(node, statement("Allow", "PutParameter"), statement("Deny", denied, arn(node, f"{name}/kept*"))).ssm
+    put(writer, f"{name}/kept")
+    for leaf in ("kept", "kept-new"):
+        with refusal(DENIED, containing=["ssm:DeleteParameter", "explicit deny", "An Expiration policy would delete the parameter."]):
+            put(writer, f"{name}/{leaf}", **expires)
+    put(writer, f"{name}/kept", Tier="Advanced", Policies=json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")]))
+    # An Expiration needs no Allow of deletion, and a write that only inherits one is not refused.
+    put(writer, f"{name}/other", **expires)
+    put(ssm, f"{name}/kept", **expires)
+    put(writer, f"{name}/kept")
+    assert [(one["Name"], one["Version"]) for one in every(ssm, "get_parameters_by_path", Path=name)] == [(f"{name}/kept", 4), (f"{name}/other", 1)]
+
+
+def test_a_deny_of_deletion_by_tag_refuses_an_expiration(node, ssm, name):
+    expires = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])}
+    deny = statement("Deny", "Delete*", StringEquals={"aws:ResourceTag/keep": "yes"})
+    writer = User(node, statement("Allow", "PutParameter AddTagsToResource"), deny).ssm
+    put(ssm, name, Tags=tag_list(keep="yes"))
+    for target, members in ((name, {}), (f"{name}/new", {"Tags": tag_list(keep="yes")})):
+        with refusal(DENIED, containing=["An Expiration policy would delete the parameter."]):
+            put(writer, target, **expires, **members)
+    assert put(writer, f"{name}/new", Tags=tag_list(keep="no"), **expires) == get(ssm, f"{name}/new")["Value"]

@@ -12,7 +12,7 @@ import pytest
 from support.keys import outcome
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
-from support.parameters import ByHand, arn, described, get, history, new_level, new_path, parameter_policy, put, tag_list, tags
+from support.parameters import ByHand, User, arn, described, get, history, new_level, new_path, parameter_policy, put, statement, tag_list, tags
 from support.refusals import refusal, too_long, too_short, violation
 from support.waiting import wait_for
 
@@ -26,6 +26,8 @@ RESERVED = "Parameter name: can't be prefixed with \"aws\" or \"ssm\" (case-inse
 LINK = " For more information, see https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html"
 UNCHANGED = parameter_policy("NoChangeNotification", After="20", Unit="Days")
 EXPIRES = parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")
+TOO_MANY_POLICIES = "Number of policies attached to a parameter cannot exceed 10"
+MISMATCH = "ParameterPatternMismatchException"
 
 
 @pytest.fixture
@@ -124,7 +126,7 @@ def test_a_refused_write_has_awss_text_and_quotes_no_value(ssm, name):
             json.dumps([parameter_policy("NoChangeNotification", After="9" * 30, Unit="Days")]),
         ]),
         ({"Policies": json.dumps([parameter_policy("NoChangeNotification", After=str(days), Unit="Days") for days in range(1, 12)]), **advanced},
-         "PoliciesLimitExceededException", None),
+         "PoliciesLimitExceededException", TOO_MANY_POLICIES),
     ]:
         members = {"Name": name, "Type": "String", "Value": new_value(), **members}
         with refusal(code, text) as caught:
@@ -143,6 +145,37 @@ def test_a_pattern_is_javas_and_cannot_run_for_ever(ssm, name):
         put(ssm, name, Value="a" * 4000 + "!", AllowedPattern=r"(a|aa|a+)+\1[b-c]?")
     assert time.monotonic() - began < 5
     assert get(ssm, name)["Version"] == 2
+
+
+@pytest.mark.parametrize(("pattern", "good", "bad"), [
+    (r"^[\w-.]+$", "a-b.c", "a,b"), (r"[\p{Alnum}-_]+", "a-1_", "a.b"), (r"\p{IsAlphabetic}+", "é", "1"), (r"(?U)\w+", "é", "-"),
+    ("([a-z0-9]|-){1,1024}", "ab", "aB"),
+])
+def test_everyday_java_patterns(ssm, name, pattern, good, bad):
+    put(ssm, name, Value=good, AllowedPattern=pattern)
+    with refusal(MISMATCH):
+        put(ssm, name, Value=bad)
+    assert get(ssm, name)["Value"] == good
+
+
+@pytest.mark.parametrize(("pattern", "good", "bad"), [
+    ("^[0-9]+$", "80,443", "80,x"), ("^https://.*$", "https://a,https://b", "https://a,http://b"),
+])
+def test_a_pattern_is_matched_against_each_item_of_a_list(ssm, name, pattern, good, bad):
+    with refusal(MISMATCH):
+        put(ssm, name, Type="StringList", Value=bad, AllowedPattern=pattern)
+    put(ssm, name, Type="StringList", Value=good, AllowedPattern=pattern)
+    with refusal(MISMATCH):
+        put(ssm, name, Type="StringList", Value=bad)
+    assert [one["Value"] for one in history(ssm, name)] == [good]
+
+
+def test_the_managed_key_of_parameters_is_accepted_by_any_name(node, ssm, name):
+    key = node.client(service="kms").describe_key(KeyId="alias/aws/ssm")["KeyMetadata"]
+    writer = User(node, statement("Allow", "PutParameter GetParameter"))
+    for given in (key["KeyId"], key["Arn"], key["Arn"].split("key/")[0] + "alias/aws/ssm"):
+        assert put(writer.ssm, name, Type="SecureString", KeyId=given) == get(writer.ssm, name)["Value"]
+        assert described(ssm, name)["KeyId"] == given
 
 
 @pytest.mark.parametrize(("kind", "good", "bad"), [
@@ -331,8 +364,32 @@ def test_tags(node, ssm):
         add([{"Key": "aws:mine", "Value": "v"}])
     with refusal(INVALID, containing=[too_long(128)]):
         add(tag_list(**{"k" * 129: "v"}))
-    assert outcome(ssm.list_tags_for_resource, ResourceType="Document", ResourceId=name) != "ok"
+    with refusal("InvalidResourceId", ""):
+        ssm.list_tags_for_resource(ResourceType="Document", ResourceId=name)
     assert (len(tags(ssm, name)), tags(ssm, name)["a"], get(ssm, name)["Version"]) == (50, "last", 1)
+
+
+def test_tags_are_found_by_a_path_without_its_first_slash(ssm, name):
+    put(ssm, name, Tags=tag_list(k="v"))
+    assert tags(ssm, name[1:]) == {"k": "v"}
+
+
+def test_a_label_error_names_a_missing_parameter_as_it_was_sent(ssm):
+    level = new_level()
+    for name in (level, f"/{level}"):
+        with refusal("ParameterNotFound", f"Parameter {name} not found."):
+            ssm.label_parameter_version(Name=name, Labels=["a"])
+
+
+def test_an_expiration_notification_needs_an_expiration(ssm, name):
+    reminder = parameter_policy("ExpirationNotification", Before="15", Unit="Days")
+    put(ssm, name, Tier="Advanced", Policies=json.dumps([EXPIRES, reminder]))
+    for target in (name, f"{name}/new"):
+        with refusal("IncompatiblePolicyException", "Expiration notification policies are missing expiration policy"):
+            put(ssm, target, Tier="Advanced", Policies=json.dumps([reminder]))
+    with refusal("PoliciesLimitExceededException", TOO_MANY_POLICIES):
+        put(ssm, name, Policies=json.dumps([reminder] * 11))
+    assert [len(one["Policies"]) for one in history(ssm, name)] == [2] and outcome(ssm.get_parameter, Name=f"{name}/new") == "ParameterNotFound"
 
 
 def test_policies_read_back_and_replace_each_other(ssm, name):

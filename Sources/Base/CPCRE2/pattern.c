@@ -6,6 +6,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 #include <stdint.h>
+#include <string.h>
 #include <time.h>
 
 enum { STEPS_MAX = 1000000, DEPTH_MAX = 100000, HEAP_KIB_MAX = 32 * 1024, MILLISECONDS_MAX = 200, ITEMS_PER_LOOK = 64 };
@@ -29,16 +30,15 @@ static int check_time(pcre2_callout_block *block, void *data) {
     return ++budget->items % ITEMS_PER_LOOK == 0 && thread_milliseconds() > budget->end ? PCRE2_ERROR_CALLOUT : 0;
 }
 
-static PatternVerdict run(const pcre2_code *code, const void *subject, size_t length) {
+static PatternVerdict run(const pcre2_code *code, const void *subject, size_t length, struct budget *budget) {
     pcre2_match_data *data = pcre2_match_data_create(1, NULL);
     pcre2_match_context *limits = pcre2_match_context_create(NULL);
     int result = PCRE2_ERROR_NOMEMORY;
     if (data && limits) {
-        struct budget budget = {thread_milliseconds() + MILLISECONDS_MAX, 0};
         pcre2_set_match_limit(limits, STEPS_MAX);
         pcre2_set_depth_limit(limits, DEPTH_MAX);
         pcre2_set_heap_limit(limits, HEAP_KIB_MAX);
-        pcre2_set_callout(limits, check_time, &budget);
+        pcre2_set_callout(limits, check_time, budget);
         result = pcre2_match(code, length ? subject : "", length, 0, 0, data, limits);
     }
     pcre2_match_context_free(limits);
@@ -48,7 +48,7 @@ static PatternVerdict run(const pcre2_code *code, const void *subject, size_t le
     return result == PCRE2_ERROR_NOMATCH || is_no_text ? PatternVerdictDiffers : PatternVerdictTooCostly;
 }
 
-PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const void *subject, size_t subject_length) {
+PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const void *subject, size_t subject_length, bool is_list) {
     pcre2_compile_context *dialect = pcre2_compile_context_create(NULL);
     if (!dialect) return PatternVerdictTooCostly;
     // As in Java, a dot matches no carriage return.
@@ -59,7 +59,16 @@ PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const v
     pcre2_code *code = pcre2_compile((PCRE2_SPTR)pattern, pattern_length, options, &error, &offset, dialect);
     pcre2_compile_context_free(dialect);
     if (!code) return error == PCRE2_ERROR_PATTERN_TOO_LARGE ? PatternVerdictTooCostly : PatternVerdictMalformed;
-    PatternVerdict verdict = run(code, subject, subject_length);
+    // All items share the time.
+    struct budget budget = {thread_milliseconds() + MILLISECONDS_MAX, 0};
+    const char *item = subject_length ? subject : "", *end = item + subject_length;
+    PatternVerdict verdict;
+    for (;;) {
+        const char *comma = is_list ? memchr(item, ',', (size_t)(end - item)) : NULL;
+        verdict = run(code, item, (size_t)((comma ? comma : end) - item), &budget);
+        if (verdict != PatternVerdictMatches || !comma) break;
+        item = comma + 1;
+    }
     pcre2_code_free(code);
     return verdict;
 }

@@ -20,6 +20,28 @@ struct ValueCheckTests {
         #expect(verdict(pattern, good) == .matches && verdict(pattern, bad) == .differs)
     }
 
+    @Test(arguments: [
+        (#"^[\w-.]+$"#, "a-b.c", "a b"), (#"[\w-_]+"#, "a-_", "!"), (#"[\p{Alnum}-_]+"#, "a-1", "é"), (#"[\p{L}-0]+"#, "é-0", "1"),
+        (#"[\pL-0]+"#, "é-0", "1"), (#"\p{IsAlphabetic}+"#, "aé", "1"), (#"\p{IsLatin}\p{IsLu}"#, "aÉ", "aé"), (#"\p{InBasicLatin}+"#, "a1", "é"),
+        (#"[\P{InBasicLatin}a]+"#, "éa", "b"), ("(?iu)é", "É", "e"), (#"(?U)\w+"#, "é", "!"), (#"\0101"#, "A", "a"), (#"\uD83D\uDE00"#, "😀", "a"),
+        (".*(?<!xa{1,3})b", "xaaaab", "xaab"), ("([a-z0-9]|-){1,1024}", "a-b", "a_b"), ("(a|ab){1,40}c", "aabc", "c"),
+        ("(?<n>a){33}", String(repeating: "a", count: 33), "a"),
+        (#"(a)(b){1,40}\2"#, "abb", "aba"), ("(?i:a)b{2,}", "Abb", "ABB"),
+    ])
+    func `everyday patterns of Java are translated`(pattern: String, good: String, bad: String) {
+        #expect(verdict(pattern, good) == .matches && verdict(pattern, bad) == .differs)
+    }
+
+    @Test func `a pattern applies to each item of a list, unless the stored list needs it to apply to the whole`() {
+        func admits(_ value: String, _ pattern: String, over former: String? = nil) -> Bool {
+            let settings = ParameterSettings(type: .stringList, tier: .standard, keyID: nil, allowedPattern: pattern, dataType: .text)
+            return (try? settings.check(SecretBytes(utf8: value), formerList: former.map { SecretBytes(utf8: $0) })) != nil
+        }
+        #expect(admits("80,443", "^[0-9]+$") && !admits("80,,443", "^[0-9]+$") && !admits("https://a,http://b", "^https://.*$"))
+        #expect(!admits("https://a,http://b", "^https://.*$", over: "https://a"))
+        #expect(admits("c,d", "^.,.$", over: "a,b") && !admits("c,d", "^.,.$") && !admits("cc,d", "^.,.$", over: "a,b"))
+    }
+
     @Test(arguments: ["(", "[a", "a\\", "[a-z&&[^b]]", "[a[b]]", "a(*ACCEPT)", #"\u12"#, #"\C"#])
     func `a pattern that is malformed, or would mean something else, is refused`(pattern: String) { #expect(verdict(pattern, "a") == .malformed) }
 

@@ -2,6 +2,7 @@
 #ifndef CPCRE2_PATTERN_H
 #define CPCRE2_PATTERN_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 typedef enum __attribute__((enum_extensibility(closed))) {
@@ -11,7 +12,8 @@ typedef enum __attribute__((enum_extensibility(closed))) {
     PatternVerdictTooCostly,
 } PatternVerdict;
 
-// Whether the whole subject matches. Both texts are UTF-8. The subject is not copied. Safe from any thread.
-PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const void *subject, size_t subject_length);
+// Whether the whole subject matches, or with `is_list` each item between its commas. Both texts are UTF-8.
+// The subject is not copied. Safe from any thread.
+PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const void *subject, size_t subject_length, bool is_list);
 
 #endif

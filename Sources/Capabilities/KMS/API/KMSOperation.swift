@@ -18,6 +18,7 @@ protocol KMSOperation: Operation where Output == PlainOutput {
 }
 
 extension KMSOperation {
+    static var cost: CostClass { .light }
     static var name: String { "\(Self.self)" }
 
     static func resource(of input: Input, _ call: Call) -> Resource {

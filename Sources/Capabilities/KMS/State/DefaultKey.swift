@@ -30,3 +30,19 @@ extension DefaultKey {
         return key
     }
 }
+
+/// The key behind `alias/aws/ssm`. Like ``DefaultKey`` it has no row. Only queries know it: for `apply` it does not exist, as in earlier releases.
+package enum ParameterDefaultKey {
+    package static let alias = "alias/aws/ssm"
+    static let number = DefaultKey.number + 1
+
+    static func id(in account: AccountID) -> KeyID { KeyID(account: account, number: number) }
+
+    /// - Parameter model: The account's ``DefaultKey``.
+    static func record(like model: KeyRecord) -> KeyRecord {
+        let policy = model.policy.replacing("auto-secretsmanager-2", with: "auto-ssm-1")
+        var key = KeyRecord(id: id(in: model.id.account), createdAt: model.createdAt, policy: policy)
+        key.description = "Default key that protects my SSM parameters when no other key is defined"
+        return key
+    }
+}

@@ -16,6 +16,9 @@ package struct KeyID: Hashable, Sendable {
 
     package var uuid: String { AuditID(high: UInt64(number >> 64), low: UInt64(truncatingIfNeeded: number)).description }
     package var isDefault: Bool { number == DefaultKey.number }
+    package var isParameterDefault: Bool { number == ParameterDefaultKey.number }
+    /// Whether KMS shows it as managed by AWS.
+    var isManaged: Bool { isDefault || isParameterDefault }
 
     package func arn(in scope: ARNScope) -> String { scope.kmsARN(account: account, "key/" + uuid) }
 }
@@ -123,7 +126,11 @@ package enum KeyName: Hashable, Sendable {
             owner = named
         }
         if !isKey, rest.starts(with: "alias/".utf8) { return .alias(owner, rest.text) }
-        guard let id = KeyID(account: owner, uuid: rest) else { throw .notFound("Invalid keyId '\(rest.text)'") }
+        guard let id = KeyID(account: owner, uuid: rest) else {
+            // The id of a multi-Region key is valid, though there are none here.
+            let isValid = rest.text.hasPrefix("mrk-") && rest.count == 36 && rest.text.dropFirst(4).allSatisfy(\.isHexDigit)
+            throw .notFound(isValid ? "Key '\(scope.kmsARN(account: owner, "key/" + rest.text))' does not exist" : "Invalid keyId '\(rest.text)'")
+        }
         return .key(id)
     }
 

@@ -29,6 +29,10 @@ extension APIError {
             + #"- (hyphen), _ (underscore). Special characters are not allowed. All sub-paths, if specified, must use the forward slash symbol "#
             + #""/". Valid example: /get/parameters2-/by1./path0_."#)
 
+    static func reservedName(_ name: ParameterName) -> APIError {
+        APIError(.accessDenied, "No access to reserved parameter name: \(name.path.dropFirst()).")
+    }
+
     static func versionNotFound(_ version: some StringProtocol, of name: String) -> APIError {
         APIError(.versionNotFound, "Systems Manager could not find version \(version) of \(name). Verify the version and try again.")
     }

@@ -82,8 +82,7 @@ extension ParameterID {
             guard name.levelCount > 1 || name.path.lowercased() == "/ssm" else {
                 throw .invalid("Parameter name: can't be prefixed with \"aws\" or \"ssm\" (case-insensitive).")
             }
-            throw name.begins(with: "ssm")
-                ? .malformedName : APIError(.accessDenied, "No access to reserved parameter name: \(name.path.dropFirst()).")
+            throw name.begins(with: "ssm") ? .malformedName : .reservedName(name)
         }
         guard name.levelCount <= Self.levelsMax else {
             throw APIError(.ssm("HierarchyLevelLimitExceededException"), "Depth of the tree cannot exceed 15")

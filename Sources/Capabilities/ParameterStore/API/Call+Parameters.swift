@@ -59,7 +59,8 @@ extension Call {
         guard text != ParameterSettings.defaultKeyID else { return nil }
         do throws(APIError) {
             let name = try keyName(text)
-            if name.account == account, name.aliasName == ParameterSettings.defaultKeyID || DefaultKey.isMeant(by: text) { return nil }
+            let isDefault = if case .key(let id) = name { id.isParameterDefault } else { name.aliasName == ParameterDefaultKey.alias }
+            if name.account == account, isDefault || DefaultKey.isMeant(by: text) { return nil }
             return name
         } catch {
             throw invalidKey(error)
@@ -99,7 +100,7 @@ extension Call {
 }
 
 extension ParameterSettings {
-    static let defaultKeyID = "alias/aws/ssm"
+    static let defaultKeyID = ParameterDefaultKey.alias
 
     /// What a writer needs on the parameter's KMS key.
     var keyAction: Action { tier == .standard ? .encrypt : .generateDataKey }

@@ -4,6 +4,7 @@ internal import JSON
 /// Final: it takes the versions, the labels and the tags along.
 enum DeleteParameter: Operation {
     static let name = "DeleteParameter"
+    static let cost = CostClass.light
     static let isOneProposal = true
 
     struct Input: InputStructure {
@@ -25,6 +26,7 @@ enum DeleteParameter: Operation {
 /// All in one change. Names that are malformed or missing are listed apart.
 enum DeleteParameters: Operation {
     static let name = "DeleteParameters"
+    static let cost = CostClass.light
     static let isOneProposal = true
 
     struct Input: InputStructure {

@@ -49,7 +49,8 @@ private enum Wanted: Sendable {
         }
     }
 
-    func read(for action: Action, decrypts: Bool, by reader: ParameterReader) throws(APIError) -> Found {
+    /// - Parameter text: A plain name in it is answered with the blanks around it.
+    func read(for action: Action, decrypts: Bool, by reader: ParameterReader, sentAs text: String? = nil) throws(APIError) -> Found {
         switch self {
         case .secret(let secret): return .secret(try secret.read(for: action, decrypts: decrypts, by: reader))
         case .parameter(let asked):
@@ -62,7 +63,8 @@ private enum Wanted: Sendable {
                 return version
             }
             let value = try reader.open(version, of: arn, decrypts: decrypts)
-            return .parameter(ShownParameter(name: asked.spelling, arn: arn, selector: asked.selector, version: version, value: value))
+            let name = text.flatMap { $0.withoutOuterBlanks == asked.spelling ? $0 : nil } ?? asked.spelling
+            return .parameter(ShownParameter(name: name, arn: arn, selector: asked.selector, version: version, value: value))
         }
     }
 }
@@ -81,7 +83,13 @@ enum GetParameter: ReadOperation {
         }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { try input.wanted.get().resource(call) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        let wanted = try input.wanted.get()
+        guard case .parameter(let asked) = wanted, asked.name.begins(with: "aws"), asked.name.levelCount > 1 else { return try wanted.resource(call) }
+        guard asked.name.path.hasPrefix("/aws/service/") else { throw .reservedName(asked.name) }
+        throw APIError(.parameterNotFound, "Conclave has none of AWS's public parameters. Ask AWS for them.")
+    }
+
     static func key(of input: Input, _ call: Call) -> ResourceKey? { try? input.wanted.get().key(call) }
 
     static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
@@ -98,6 +106,7 @@ enum GetParameter: ReadOperation {
 /// Names that are malformed or lead to nothing are listed apart. One that is refused fails the whole call.
 enum GetParameters: Operation {
     static let name = "GetParameters"
+    static let cost = CostClass.light
     static let isReadOnly = true
     static let decidesItself = true
 
@@ -145,7 +154,7 @@ enum GetParameters: Operation {
         for (text, wanted) in input.names {
             do throws(APIError) {
                 guard let wanted else { throw .parameterNotFound }
-                output.found.append(try wanted.read(for: .getParameters, decrypts: input.decrypts, by: reader))
+                output.found.append(try wanted.read(for: .getParameters, decrypts: input.decrypts, by: reader, sentAs: text))
             } catch {
                 // Only an ARN of another region is invalid this late. A reference to a secret has other faults.
                 let isElsewhere = if case .parameter? = wanted { error.code == .validation } else { false }

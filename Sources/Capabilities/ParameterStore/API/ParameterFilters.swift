@@ -121,7 +121,7 @@ struct ParameterFilters: Sendable {
             return path.prefix
         case .type, .tier:
             let names = key == .type ? ParameterType.allCases.map(\.name) : ParameterTier.allCases.map(\.name) + ["Intelligent-Tiering"]
-            guard option == .beginsWith || names.contains(value) else {
+            guard option == .beginsWith && key == .tier || names.contains(value) else {
                 throw APIError(
                     .ssm("InvalidFilterValue"),
                     "The following filter value is not valid: \(value). Valid values include: [\(names.joined(separator: ", "))].")

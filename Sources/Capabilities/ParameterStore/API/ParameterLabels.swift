@@ -4,6 +4,7 @@ internal import JSON
 /// Gives a version labels, and takes them from other versions.
 enum LabelParameterVersion: Operation {
     static let name = "LabelParameterVersion"
+    static let cost = CostClass.light
     static let isOneProposal = true
 
     struct Input: InputStructure {
@@ -28,7 +29,9 @@ enum LabelParameterVersion: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         let (id, labels) = (try AskedParameter(input.name, .name).id(call), input.labels.distinct)
         return try call.propose(.label(id, version: input.version, labels.filter(isValid))).map { result throws(APIError) in
-            guard case .labelled(let version, _, _)? = try result.mapError({ $0.apiError(about: id.name) }).get() else { throw .internalFailure }
+            guard case .labelled(let version, _, _)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {
+                throw .internalFailure
+            }
             return PlainOutput { json in
                 json.list("InvalidLabels", labels.filter { !isValid($0) })
                 json.member("ParameterVersion", version)
@@ -39,6 +42,7 @@ enum LabelParameterVersion: Operation {
 
 enum UnlabelParameterVersion: Operation {
     static let name = "UnlabelParameterVersion"
+    static let cost = CostClass.light
     static let isOneProposal = true
 
     struct Input: InputStructure {
@@ -59,7 +63,9 @@ enum UnlabelParameterVersion: Operation {
         let (id, labels) = (try AskedParameter(input.name, .name).id(call), input.labels.distinct)
         let valid = labels.filter(LabelParameterVersion.isValid)
         return try call.propose(.unlabel(id, version: input.version, valid)).map { result throws(APIError) in
-            guard case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name) }).get() else { throw .internalFailure }
+            guard case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {
+                throw .internalFailure
+            }
             let removed = zip(valid, flags).filter(\.1).map(\.0)
             return PlainOutput { json in
                 json.list("InvalidLabels", labels.filter { !removed.contains($0) })
@@ -74,5 +80,11 @@ extension [String] {
     fileprivate var distinct: [String] {
         var seen: Set<String> = []
         return filter { seen.insert($0).inserted }
+    }
+}
+
+extension ParameterFailure {
+    fileprivate func apiError(about name: ParameterName, sentAs text: String) -> APIError {
+        self == .notFound ? APIError(.parameterNotFound, "Parameter \(text.withoutOuterBlanks) not found.") : apiError(about: name)
     }
 }

@@ -40,7 +40,8 @@ enum GetParametersByPath: ReadOperation {
         guard let path = ParameterPath(input.path) else { throw .malformedPath }
         let reader = ParameterReader(call, rights)
         try reader.requireListing(of: input.path, isRecursive: input.isRecursive)
-        let filters = try ParameterFilters(input.filters, keys: [.type, .keyID, .label])
+        // AWS accepts filters on tags here, and ignores them.
+        let filters = try ParameterFilters(input.filters.filter { ParameterFilters.Key(named: $0.key) != .tag }, keys: [.type, .keyID, .label])
         let scope = [path.prefix, String(input.isRecursive)] + input.filters.flatMap(\.texts)
         var walk = ParameterWalk(of: call.account, after: try call.cursor(in: input.token, scope), effortMax: effortMax, in: call.store)
         let (found, cursor) = try reader.query { txn in
@@ -71,6 +72,7 @@ enum GetParametersByPath: ReadOperation {
 /// The account's parameters without their values. As in AWS, the right to it shows every name.
 enum DescribeParameters: Operation {
     static let name = "DescribeParameters"
+    static let cost = CostClass.query
     static let isReadOnly = true
     /// Most work for a page, in about microseconds.
     private static let effortMax = 20_000

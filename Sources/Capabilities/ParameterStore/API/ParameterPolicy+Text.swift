@@ -36,9 +36,13 @@ extension ParameterPolicy {
             policies.append(ParameterPolicy(rule: try rule(entry, now: now)))
         }
         guard policies.count <= countMax else {
-            throw APIError(.ssm("PoliciesLimitExceededException"), "A parameter can have at most \(countMax) policies.")
+            throw APIError(.ssm("PoliciesLimitExceededException"), "Number of policies attached to a parameter cannot exceed \(countMax)")
         }
-        guard policies.count(where: { if case .expiration = $0.rule { true } else { false } }) <= 1 else {
+        let expirationCount = policies.count { if case .expiration = $0.rule { true } else { false } }
+        guard expirationCount > 0 || !policies.contains(where: { if case .expirationNotification = $0.rule { true } else { false } }) else {
+            throw APIError(.ssm("IncompatiblePolicyException"), "Expiration notification policies are missing expiration policy")
+        }
+        guard expirationCount <= 1 else {
             throw APIError(.ssm("IncompatiblePolicyException"), "There can be only one expiration policy")
         }
         return policies

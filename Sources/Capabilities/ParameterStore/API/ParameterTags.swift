@@ -82,14 +82,17 @@ struct TaggedResource: InputStructure {
     }
 
     func id(_ call: Call) throws(APIError) -> ParameterID {
-        guard type == "Parameter" else { throw APIError(.ssm("InvalidResourceType"), "Conclave has only resources of the type Parameter.") }
-        guard ParameterShapes.name.isSatisfied(by: text), let asked = try? AskedParameter(text, .nameOrARN) else { throw .invalidResourceID }
+        // What is left of an ARN after `parameter/` lacks the first slash.
+        guard type == "Parameter", ParameterShapes.name.isSatisfied(by: text),
+            let asked = (try? AskedParameter(text, .nameOrARN)) ?? (try? AskedParameter("/" + text, .name))
+        else { throw .invalidResourceID }
         return try asked.id(call)
     }
 }
 
 enum AddTagsToResource: Operation {
     static let name = "AddTagsToResource"
+    static let cost = CostClass.light
     static let isOneProposal = true
 
     struct Input: InputStructure {
@@ -114,6 +117,7 @@ enum AddTagsToResource: Operation {
 
 enum RemoveTagsFromResource: Operation {
     static let name = "RemoveTagsFromResource"
+    static let cost = CostClass.light
     static let isOneProposal = true
 
     struct Input: InputStructure {

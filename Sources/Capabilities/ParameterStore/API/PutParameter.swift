@@ -13,6 +13,7 @@ internal import State
 /// Creates a parameter, or gives it a new version.
 enum PutParameter: Operation {
     static let name = "PutParameter"
+    static let cost = CostClass.query
     static let isOneProposal = true
     /// How often a write is made anew because others change the parameter's settings meanwhile.
     private static let attemptsMax = 8
@@ -93,6 +94,8 @@ enum PutParameter: Operation {
                 try attempt(request, call, left: left - 1)
             }
         }
+        // No permit covers the check for a Deny of deletion, so that check needs the newest state.
+        guard isCurrent || !request.setsExpiration else { return try again() }
         return try Reply.result { () throws(APIError) in try prepare(request, call) }.flatMap { prepared throws(APIError) in
             guard isCurrent || (try? prepared.get()) != nil else { return try again() }
             let (put, key) = try prepared.get()
@@ -124,7 +127,13 @@ enum PutParameter: Operation {
         if let known = call.state.permit?.protection, known != Digest(tagsOfParameters: [found?.tags ?? []]) { throw .accessChanged }
         let former = found?.current.settings
         let settings = try request.settings(after: former, counts)
-        let checked = settings.checksValue ? try call.offload { try settings.check(request.input.value) } : .now(())
+        if request.setsExpiration { try requireNoDenyOfDeletion(request.id, tags: found?.tags ?? request.tags, rights, call) }
+        let isSameList = settings.type == .stringList && former?.type == .stringList && former?.allowedPattern == settings.allowedPattern
+        @Sendable func check() throws {
+            let list = isSameList ? try found?.current.plaintext(of: request.id.arn(in: call.services.scope), under: nil, call.store.keyring) : nil
+            try settings.check(request.input.value, formerList: list)
+        }
+        let checked = settings.checksValue ? try call.offload(check) : .now(())
         return try checked.map { _ throws(APIError) in
             let arn = request.id.arn(in: call.services.scope)
             var key: (key: LoadedKey, material: KeyMaterial)?
@@ -136,6 +145,14 @@ enum PutParameter: Operation {
                 value: ParameterValue(encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
                 author: call.principal.arn, description: request.input.description, policies: request.policies, tags: request.tags)
             return (put, key?.key)
+        }
+    }
+
+    /// An Expiration deletes the parameter with all its versions. AWS asks for no right to delete, so only an explicit Deny counts.
+    private static func requireNoDenyOfDeletion(_ id: ParameterID, tags: [Tag], _ rights: CallerRights, _ call: Call) throws(APIError) {
+        let check = try AccessCheck(call, rights, on: .other(ParameterResource([id], tags: tags))) { _ in nil }
+        for action in [Action("ssm:DeleteParameter"), Action("ssm:DeleteParameters")] where try check.isDenied(action) {
+            throw APIError(.accessDenied, "\(try check.refusal(of: action) ?? ""). An Expiration policy would delete the parameter.")
         }
     }
 }

@@ -38,6 +38,8 @@ struct PutRequest: Sendable {
         guard !input.value.withUnsafeBytes(Self.nestsParameter) else { throw .nestedParameter }
     }
 
+    var setsExpiration: Bool { policies?.contains { if case .expiration = $0.rule { true } else { false } } ?? false }
+
     /// Whether it has `{{ssm:` or `{{ssm-secure:`, perhaps with blanks behind the braces, and later `}}`.
     static func nestsParameter(_ value: UnsafeRawBufferPointer) -> Bool {
         var rest = value[...]
@@ -87,10 +89,18 @@ struct PutRequest: Sendable {
 extension ParameterSettings {
     var checksValue: Bool { allowedPattern != nil || dataType != .text }
 
-    /// Not on an event loop: see ``JavaPattern/verdict(on:)``.
-    func check(_ value: SecretBytes) throws(APIError) {
+    /// Not on an event loop: see ``JavaPattern/verdict(on:isList:)``.
+    ///
+    /// - Parameter formerList: The present value, if it is a list under the same pattern. Release 0.9.0 matched a list as a whole. One that it
+    ///   stored with items that do not match is still checked in that way, until a value is written whose items do.
+    func check(_ value: SecretBytes, formerList: SecretBytes? = nil) throws(APIError) {
         if let allowedPattern {
-            switch value.withUnsafeBytes({ JavaPattern(allowedPattern)?.verdict(on: $0) }) ?? .malformed {
+            func verdict(on value: SecretBytes, isList: Bool) -> PatternVerdict {
+                value.withUnsafeBytes { JavaPattern(allowedPattern)?.verdict(on: $0, isList: isList) } ?? .malformed
+            }
+            var result = verdict(on: value, isList: type == .stringList)
+            if result == .differs, let formerList, verdict(on: formerList, isList: true) == .differs { result = verdict(on: value, isList: false) }
+            switch result {
             case .matches: break
             case .malformed: throw .malformedPattern
             case .tooCostly: throw .costlyPattern

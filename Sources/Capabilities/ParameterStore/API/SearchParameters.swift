@@ -10,12 +10,13 @@ extension Service {
     /// This capability's part of the service `conclave`.
     static let parameterSearch = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchParameters.self], writes: .behindBarrier,
-        recorded: RecordedParameters("Folders MaxResults Prefix Text"), secretMembers: [], components: secretComponents)
+        recorded: RecordedParameters("Folders MaxResults Prefix"), secretMembers: [], components: secretComponents)
 }
 
 /// Finds parameters and their folders by any part of their names. It needs no right of its own, and shows only what other calls would show.
 enum SearchParameters: Operation {
     static let name = "SearchParameters"
+    static let cost = CostClass.query
     static let isReadOnly = true
     static let isRecordedAsRead = true
     static let decidesItself = true
@@ -67,26 +68,23 @@ enum SearchParameters: Operation {
 
     /// Off the event loop, in steps between which other calls get their turn.
     private static func finish(_ search: ParameterSearch, _ call: Call) throws(APIError) -> Reply<(ParameterSearch, [PlainOutput])> {
-        try call.offload { try advance(search, call) }.flatMap { search, entries throws(APIError) in
+        try call.offload(holding: search.byteCount) { try advance(search, call) }.flatMap { search, entries throws(APIError) in
             search.isDone ? .now((search, entries)) : try finish(search, call)
         }
     }
 
     /// One step further. The step is void if the caller's rights change meanwhile: what it found may be newer than the right to know it.
     private static func advance(_ before: ParameterSearch, _ call: Call) throws(APIError) -> (ParameterSearch, [PlainOutput]) {
-        for _ in 0..<Authorizer.attemptsMax {
-            let rights = try call.services.authorizer.rights(of: call)
+        try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
             let (reader, check) = (ParameterReader(call, rights), try AccessCheck(call, rights, on: .any) { _ in nil })
             // Who was forbidden to list parameters must not list them in this way either.
             for action in [Action("conclave:\(name)"), .describeParameters] where try check.isDenied(action) { try check.require(action) }
             let describes = try check.isAllowed(.describeParameters)
-            let reach = describes ? [[]] : Set([Action.getParameter, .getParameters, .getParametersByPath].flatMap(rights.policies.reach))
+            let reach = describes ? [[]] : rights.parameterReach
             var search = before
             try call.store.ask { try search.step(within: reach, of: $0, where: describes ? nil : { try reader.mayRead($0.id, tags: $0.tags) }) }
-            guard try call.services.authorizer.rights(of: call).basis == rights.basis else { continue }
             return (search, search.isDone ? search.records.map { entry(of: $0, reader, describes: describes) } : [])
         }
-        throw .throttled
     }
 
     /// With those members that the caller could get from another call.
@@ -114,4 +112,9 @@ enum SearchParameters: Operation {
             }
         }
     }
+}
+
+extension ParameterSearch {
+    /// About how much memory the records that were found hold, with their values.
+    fileprivate var byteCount: Int { records.reduce(0) { $0 + 4_096 + $1.current.settings.tier.charactersMax + 512 * $1.tags.count } }
 }

@@ -78,7 +78,11 @@ package struct WatchedParameters: WatchedResources {
         (try? ParameterName(resource.name)).map { ParameterID(account: resource.account, name: $0).key.array }
     }
 
-    package static func keys(startingWith prefix: ResourceKey) -> [UInt8] { ParameterID.keys(of: prefix.account, startingWith: prefix.name) }
+    package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) -> [[UInt8]] {
+        prefixes.flatMap { prefix in
+            ParameterSearch.ranges(within: reach ?? [[]], under: Array(prefix.name.utf8)).map { StateKeys.account(prefix.account).array + $0 }
+        }
+    }
 
     package func includes(_ removed: ChangedParameter) -> Bool { filter.matches(removed.resource) }
 
@@ -100,5 +104,12 @@ extension Call {
     /// Whether one of the three calls that give values would show the caller the parameter, or would have before its deletion.
     package func mayRead(_ parameter: ChangedParameter, by rights: CallerRights) throws(APIError) -> Bool {
         try ParameterReader(self, rights).mayRead(parameter.id, tags: parameter.tags)
+    }
+}
+
+extension CallerRights {
+    /// Where the caller's policies may let it read parameters: see ``CallerPolicies/reach(of:)``.
+    package var parameterReach: Set<[UInt8]> {
+        caller.kind == .root ? [[]] : Set([Action.getParameter, .getParameters, .getParametersByPath].flatMap(policies.reach))
     }
 }

@@ -62,7 +62,7 @@ struct NamedKey: KMSSubject {
         let refusal = try key.flatMap { key throws(APIError) in
             try AccessCheck(call, rights, on: .other(KeyResource(key, use))) { _ in nil }.refusal(of: action)
         }
-        if let hiddenAs, key == nil || refusal != nil {
+        if let hiddenAs, key == nil || refusal != nil && name.account != call.account {
             call.record(key: name)
             throw call.hiddenRefusal(of: action, on: hiddenAs)
         }

@@ -36,7 +36,7 @@ final class KeyResource: CapabilityResource {
 extension Authorizer {
     /// AWS's support gives back a key that nobody can manage. Here the root of its account can always read and replace its policy.
     package static func isLockoutExemption(_ action: Action, of principal: Principal, to key: LoadedKey) -> Bool {
-        principal.kind == .root && key.name.account == principal.account && !key.id.isDefault
+        principal.kind == .root && key.name.account == principal.account && !key.id.isManaged
             && (action == .putKeyPolicy || action.name == "kms:GetKeyPolicy")
     }
 }

@@ -31,8 +31,8 @@ extension KMS {
             guard try call.authorize(on: try NamedAlias(input.name)) == nil else {
                 throw APIError(.kms(.alreadyExists), "An alias with the name \(call.arn(ofAlias: input.name)) already exists")
             }
-            // That of the default key is one of them.
-            guard try call.services.keys.inventory.aliasCount(key.basis) <= aliasesPerAccountMax else {
+            // The count includes those of the two default keys.
+            guard try call.services.keys.inventory.aliasCount(key.basis) <= aliasesPerAccountMax + 1 else {
                 throw APIError(.limitExceeded, "An account can have \(aliasesPerAccountMax) aliases.")
             }
             return try call.propose([.alias(KeyAlias(name: input.name, key: key.id, createdAt: call.now, changedAt: call.now))], of: key)

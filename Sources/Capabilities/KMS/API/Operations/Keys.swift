@@ -131,7 +131,7 @@ extension LoadedKey {
             json.member("DeletionDate", date)
         }
         json.member("CurrentKeyMaterialId", record.newest.materialID)
-        json.member("KeyManager", id.isDefault ? "AWS" : "CUSTOMER")
+        json.member("KeyManager", id.isManaged ? "AWS" : "CUSTOMER")
         json.member("KeySpec", KMSShapes.symmetric)
         json.member("CustomerMasterKeySpec", KMSShapes.symmetric)
         json.member("KeyUsage", "ENCRYPT_DECRYPT")

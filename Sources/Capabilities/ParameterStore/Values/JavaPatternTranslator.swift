@@ -1,0 +1,187 @@
+/// Rewrites a pattern of `java.util.regex` for PCRE2. What both read alike stays as it is, and PCRE2 finds the syntax errors.
+struct JavaPatternTranslator {
+    /// Java's names of the POSIX classes. PCRE2 has them in lower case, and within a class only.
+    private static let posixClasses: Set = [
+        "Lower", "Upper", "ASCII", "Alpha", "Digit", "Alnum", "Punct", "Graph", "Print", "Blank", "Cntrl", "XDigit", "Space",
+    ]
+    /// Properties that PCRE2 knows by another name.
+    private static let properties = [
+        "Letter": "L", "Digit": "Nd", "Punctuation": "P", "Control": "Cc", "javaLowerCase": "Lowercase", "javaUpperCase": "Uppercase",
+        "javaLetter": "L", "javaDigit": "Nd",
+    ]
+    /// PCRE2 has no blocks. By name in lower case, without separators.
+    private static let blocks: [String: ClosedRange<UInt32>] = [
+        "basiclatin": 0...0x7F, "latin1supplement": 0x80...0xFF, "latinextendeda": 0x100...0x17F, "latinextendedb": 0x180...0x24F,
+        "greek": 0x370...0x3FF, "cyrillic": 0x400...0x4FF, "hebrew": 0x590...0x5FF, "arabic": 0x600...0x6FF, "hiragana": 0x3040...0x309F,
+        "katakana": 0x30A0...0x30FF, "cjkunifiedideographs": 0x4E00...0x9FFF,
+    ]
+    /// PCRE2 copies a group once for each repetition. From this count on, the group is called as a subroutine instead.
+    private static let copiesMax = 32
+    /// Of a lookbehind whose length varies.
+    private static let alternativesMax = 64
+
+    private var rest: Substring.UnicodeScalarView
+    /// Characters, classes, groups, quantifiers and bars, of the whole pattern and of each open group.
+    private var levels: [(opening: String, items: [String])] = [("", [])]
+    private var usesUnicodeClasses = false
+    private var subroutineCount = 0
+    /// A subroutine is a group of its own, and would change the numbers.
+    private let hasBackreference: Bool
+
+    init(_ text: String) {
+        rest = text[...].unicodeScalars
+        hasBackreference = zip(text, text.dropFirst()).contains { $0 == "\\" && ("1"..."9").contains($1) }
+    }
+
+    mutating func translate() -> String? {
+        while let next = rest.first {
+            if take("(*") { return nil }
+            if take("(") {
+                let opening = groupOpening()
+                if opening.hasSuffix(")") { append(opening) } else { levels.append((opening, [])) }
+            } else if next == ")", levels.count > 1 {
+                rest.removeFirst()
+                closeGroup()
+            } else if next == "[" {
+                guard let item = characterClass() else { return nil }
+                append(item)
+            } else if next == "\\" {
+                guard let escape = escape(isInClass: false) else { return nil }
+                append(escape.text)
+            } else {
+                append(takeCount()?.text ?? String(rest.removeFirst()))
+            }
+        }
+        return (usesUnicodeClasses ? "(*UCP)" : "") + levels.map { $0.opening + $0.items.joined() }.joined()
+    }
+
+    private mutating func append(_ item: String) { levels[levels.count - 1].items.append(item) }
+
+    private mutating func take(_ word: String) -> Bool {
+        guard rest.starts(with: word.unicodeScalars) else { return false }
+        rest = rest.dropFirst(word.unicodeScalars.count)
+        return true
+    }
+
+    private mutating func takeCount() -> (text: String, range: ClosedRange<Int>)? {
+        guard rest.first == "{", let end = rest.prefix(16).firstIndex(of: "}"), let range = Self.count(String(rest[...end])) else { return nil }
+        defer { rest = rest[end...].dropFirst() }
+        return (String(rest[...end]), range)
+    }
+
+    /// `{2}`, `{2,5}` or `?`.
+    private static func count(_ text: String) -> ClosedRange<Int>? {
+        if text == "?" { return 0...1 }
+        let numbers = text.dropFirst().dropLast().split(separator: ",", omittingEmptySubsequences: false).map { UInt16($0).map(Int.init) }
+        guard text.hasPrefix("{"), numbers.count <= 2, let low = numbers[0], let high = numbers[numbers.count - 1], low <= high else { return nil }
+        return low...high
+    }
+
+    // MARK: Groups
+
+    /// After the parenthesis. Flags without a group come whole.
+    private mutating func groupOpening() -> String {
+        if let kind = ["?<=", "?<!", "?=", "?!", "?>"].first(where: { take($0) }) { return "(" + kind }
+        let flags = rest.dropFirst().prefix { "idmsuxU-".unicodeScalars.contains($0) }
+        guard rest.first == "?", let end = rest[flags.endIndex...].first, end == ")" || end == ":" else { return "(" }
+        rest = rest[flags.endIndex...].dropFirst()
+        // In PCRE2, `U` would make quantifiers lazy, and letter case is always Unicode's.
+        if flags.prefix(while: { $0 != "-" }).contains("U") { usesUnicodeClasses = true }
+        return "(?\(String(flags).filter { !"duU".contains($0) })\(end)"
+    }
+
+    private mutating func closeGroup() {
+        let (opening, items) = levels.removeLast()
+        let isLookbehind = opening == "(?<=" || opening == "(?<!"
+        let group = opening + (isLookbehind ? Self.ofFixedLengths(items) ?? items.joined() : items.joined()) + ")"
+        guard let count = takeCount() else { return append(group) }
+        guard count.range.upperBound > Self.copiesMax, !hasBackreference else {
+            append(group)
+            return append(count.text)
+        }
+        subroutineCount += 1
+        append("(?<conclave\(subroutineCount)>\(group)){0}(?&conclave\(subroutineCount))")
+        append(count.text)
+    }
+
+    /// PCRE2 needs a fixed length for each alternative of a lookbehind, so `a{1,3}` becomes `a{1}|a{2}|a{3}`.
+    private static func ofFixedLengths(_ items: [String]) -> String? {
+        var all: [String] = []
+        for branch in items.split(separator: "|", omittingEmptySubsequences: false) {
+            var variants = [""]
+            for item in branch {
+                let range = count(item)
+                guard variants.count * (range?.count ?? 1) + all.count <= alternativesMax else { return nil }
+                variants = variants.flatMap { start in range?.map { "\(start){\($0)}" } ?? [start + item] }
+            }
+            all += variants
+        }
+        return all.joined(separator: "|")
+    }
+
+    // MARK: Classes and escapes
+
+    private mutating func characterClass() -> String? {
+        // A bracket at the start of a class stands for itself.
+        var text = ["[^]", "[]", "[^", "["].first { take($0) } ?? ""
+        while let next = rest.first {
+            if take("[") || take("&&") { return nil }
+            guard next == "\\" else {
+                text.unicodeScalars.append(rest.removeFirst())
+                if next == "]" { break }
+                continue
+            }
+            guard let escape = escape(isInClass: true) else { return nil }
+            // A hyphen after a set of characters begins no range in Java, and is an error in PCRE2.
+            text += escape.text + (escape.isSet && take("-") ? "\\-" : "")
+        }
+        return text
+    }
+
+    private mutating func escape(isInClass: Bool) -> (text: String, isSet: Bool)? {
+        if take("\\Q") {
+            var text = "\\Q"
+            while !take("\\E"), let quoted = rest.popFirst() { text.unicodeScalars.append(quoted) }
+            return (text + "\\E", false)
+        }
+        if rest.starts(with: "\\u".unicodeScalars) {
+            guard var number = takeCodeUnit() else { return nil }
+            if (0xD800..<0xDC00).contains(number), let low = takeCodeUnit() { number = 0x10000 + ((number & 0x3FF) << 10) + (low & 0x3FF) }
+            return ("\\x{\(String(number, radix: 16))}", false)
+        }
+        if take("\\0") {
+            let digits = rest.prefix(rest.first.map { $0 <= "3" } == true ? 3 : 2).prefix { ("0"..."7").contains($0) }
+            rest = rest[digits.endIndex...]
+            return digits.isEmpty ? nil : ("\\o{\(String(digits))}", false)
+        }
+        for (start, isNegated) in [("\\p{", false), ("\\P{", true)] where take(start) {
+            let name = rest.prefix { $0 != "}" }
+            rest = rest[name.endIndex...]
+            return take("}") ? (Self.property(String(name), isNegated: isNegated, isInClass: isInClass), true) : nil
+        }
+        let letter = rest.dropFirst().first
+        // `\pL` has a name of one letter.
+        let text = String(rest.prefix(letter == "p" || letter == "P" ? 3 : 2))
+        rest = rest.dropFirst(text.unicodeScalars.count)
+        return (text, letter.map("dDhHpPsSvVwW".unicodeScalars.contains) ?? false)
+    }
+
+    private mutating func takeCodeUnit() -> UInt32? {
+        let digits = rest.dropFirst(2).prefix(4)
+        guard rest.starts(with: "\\u".unicodeScalars), digits.count(where: \.properties.isASCIIHexDigit) == 4 else { return nil }
+        rest = rest.dropFirst(6)
+        return UInt32(String(digits), radix: 16)
+    }
+
+    private static func property(_ name: String, isNegated: Bool, isInClass: Bool) -> String {
+        func inClass(_ text: String) -> String { isInClass ? text : "[\(text)]" }
+        func range(_ low: UInt32, _ high: UInt32) -> String { "\\x{\(String(low, radix: 16))}-\\x{\(String(high, radix: 16))}" }
+        let plain = name.hasPrefix("Is") ? String(name.dropFirst(2)) : name
+        if posixClasses.contains(name) { return inClass("[:\(isNegated ? "^" : "")\(name.lowercased()):]") }
+        if name.hasPrefix("In"), let block = blocks[name.dropFirst(2).lowercased().filter { $0.isLetter || $0.isNumber }] {
+            guard isNegated else { return inClass(range(block.lowerBound, block.upperBound)) }
+            return inClass((block.lowerBound > 0 ? range(0, block.lowerBound - 1) : "") + range(block.upperBound + 1, 0x10FFFF))
+        }
+        return "\\\(isNegated ? "P" : "p"){\(properties[plain] ?? plain)}"
+    }
+}
