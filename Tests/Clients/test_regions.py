@@ -182,7 +182,8 @@ def test_a_key_that_the_region_does_not_have(regions, home, away, name, value):
     arn = home.describe_secret(SecretId=name)["ARN"]
     finding = wait_for_finding(regions.home, "replica-failed", arn)
     assert "alias/own is not found" in finding["text"]
-    assert finding["advice"].endswith(f"replicate-secret-to-regions --secret-id {arn} --add-replica-regions Region={AWAY},KmsKeyId=KEY")
+    assert finding["advice"].endswith(
+        f"replicate-secret-to-regions --secret-id {arn} --add-replica-regions Region={AWAY},KmsKeyId=KEY --endpoint-url {regions.home.endpoint}")
     home.replicate_secret_to_regions(SecretId=arn, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": make_key(regions.away)}])
     wait_for_no_finding(regions.home, "replica-failed", arn)
     home.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])

@@ -26,6 +26,7 @@ from support.load import Load
 from support.marks import IS_LONG, LONG
 from support.node import REPOSITORY, Node, executable, plain_environment
 from support.operator import conclave
+from support.parameters import User, statement
 from support.relay import relay
 from support.seals import operator, said, wait_until
 from support.waiting import wait_for
@@ -144,6 +145,26 @@ def test_a_node_that_hangs_is_reported_at_once_and_holds_nobody_up(cluster):
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
 
 
+def test_a_remote_caller_who_may_see_the_nodes_learns_that_one_is_down(cluster):
+    leader, (down, _) = cluster.leader_and_others()
+    subject = f"node {cluster.number(down)}"
+    rights = ("conclave:GetClusterStatus", "conclave:DescribeCluster", "")
+    callers = [User(leader, statement("Allow", f"conclave:GetStatus {right}")) for right in rights]
+
+    def status(variables: dict) -> tuple[int, list]:
+        done = conclave("status", "--format", "json", **{**leader.client_environment(), **variables})
+        return done.returncode, [(finding["code"], finding["subject"]) for finding in json.loads(done.stdout)["findings"]]
+
+    down.kill()
+    try:
+        wait_for(lambda: findings.shown(leader, "node-unreachable"), 30, "the finding")
+        reported = (1, [("node-unreachable", subject)])
+        assert [status({}), *(status(caller.variables) for caller in callers)] == [reported, reported, reported, (0, [])]
+    finally:
+        down.start(same_port=True)
+    wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
+
+
 def test_sealed_nodes_leave_no_majority(cluster):
     first, *others = cluster.nodes
     subjects = [f"node {cluster.number(node)}" for node in others]
@@ -156,10 +177,11 @@ def test_sealed_nodes_leave_no_majority(cluster):
 
     assert wait_for_finding(first, "no-majority")["severity"] == "critical"
     assert [finding["code"] for finding in findings.warnings(first)][:1] == ["no-majority"]
-    # Its account is not the cluster's, and so sees only why its calls are refused.
-    remote = conclave("status", "--format", "json", **first.client_environment())
-    assert remote.returncode == 1 and [finding["code"] for finding in json.loads(remote.stdout)["findings"]] == ["no-majority"], remote.stderr
     sealed = [wait_for_finding(first, "node-sealed", subject) for subject in subjects]
+    # Its account is not the cluster's, and so sees only why its calls are refused and which nodes are down.
+    remote = conclave("status", "--format", "json", **first.client_environment())
+    assert remote.returncode == 1, remote.stderr
+    assert [finding["code"] for finding in json.loads(remote.stdout)["findings"]] == ["no-majority", "node-sealed", "node-sealed"]
     wait_for_finding(others[0], "node-sealed", "this node")
     for node, finding in zip(others, sealed):
         follow(finding, node)

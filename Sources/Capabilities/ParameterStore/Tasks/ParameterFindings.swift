@@ -2,26 +2,26 @@ internal import LMDB
 internal import Operator
 internal import State
 
-/// The notifications of policies, for as long as their cause lasts, and tiers that are nearly full. Only the listed parameters are read.
+/// Coming expirations, notifications for as long as their cause lasts, and tiers that are nearly full. Only the listed parameters are read.
 struct ParameterFindings {
-    /// Of one code, in all accounts together.
-    private static let listedInAllMax = 200
+    static let codes = Set(PolicyGroup.Notice.allCases.map(\.code))
 
     let store: StateStore
     let now: Timestamp
+    var scope = FindingScope.summary
 
     func all() throws -> [Finding] { try notices() + fullTiers() }
 
     private func notices() throws -> [Finding] {
         try store.withIndex(PolicyGroup.self) { index, txn in
             var accounts: Set<AccountID> = []
-            for case .notice(_, let account) in index.entries.keys { accounts.insert(account) }
+            for case .notice(_, let account) in index.entries.keys where scope.includes(account) { accounts.insert(account) }
             var findings: [Finding] = []
             for notice in PolicyGroup.Notice.allCases {
-                var room = Self.listedInAllMax
+                var room = scope.listedInAllMax
                 for account in accounts.sorted() {
                     let due = index.entries(of: .notice(notice, account), before: now)
-                    let listed = due.prefix(min(room, Finding.listedMax))
+                    let listed = due.prefix(min(room, scope.listedMax))
                     room -= listed.count
                     for entry in listed {
                         if let record = try store.parameter(at: entry.key.span.bytes, in: txn) {
@@ -39,16 +39,23 @@ struct ParameterFindings {
 
     private func finding(_ notice: PolicyGroup.Notice, _ record: ParameterRecord, _ since: Timestamp) -> Finding {
         let arn = record.id.arn(in: store.scope)
-        let put = "aws ssm put-parameter --name \(record.id.name.path) --overwrite --value file://FILE"
-        let (text, advice) =
+        let put = ["ssm", "put-parameter", "--name", record.id.name.path, "--overwrite", "--value", "file://FILE"]
+        let isOverdue = record.current.expiration.map { $0 <= now } ?? false
+        let (text, words) =
             switch notice {
+            case .expiresSoon where isOverdue:
+                ("The parameter has expired. If the cluster was restored, its deletion only waits.", put + ["--policies", "file://POLICIES"])
             case .expiresSoon:
-                ("The parameter will be deleted at \(record.current.expiration?.isoText ?? "its expiration").", put + " --policies file://POLICIES")
+                (
+                    "The parameter will be deleted at \(record.current.expiration?.isoText ?? "its expiration").",
+                    put + ["--policies", "file://POLICIES"]
+                )
             case .unchanged: ("The parameter has not changed since \(record.current.createdAt.isoText), which is longer than its policy allows.", put)
             }
         return Finding(
             notice.code, notice.severity, subject: arn, owner: .resource(record.id.account, arn: arn),
-            text: text, advice: advice, since: since, expires: notice == .expiresSoon ? record.current.expiration : nil, isConfidential: true)
+            text: text, advice: AWSCommand.text(in: record.id.account, words), since: since,
+            expires: notice == .expiresSoon ? record.current.expiration : nil, isConfidential: true)
     }
 
     private func fullTiers() throws -> [Finding] {

@@ -15,6 +15,7 @@ struct ReplicaFindings: Sendable {
 
     let store: StateStore
     let contacts: RegionContacts
+    var scope = FindingScope.summary
 
     func findings(at now: Timestamp) throws -> [Finding] {
         let regions = try store.regions()
@@ -99,7 +100,8 @@ struct ReplicaFindings: Sendable {
         for replica in row.replication.replicas {
             guard case .failed(let result) = replica.status, result != .superseded else { continue }
             let key = replica.kmsKeyID == nil ? "" : ",KmsKeyId=KEY"
-            let again = "aws secretsmanager replicate-secret-to-regions --secret-id \(arn) --add-replica-regions Region=\(replica.region)\(key)"
+            let again = AWSCommand.text(
+                "secretsmanager", "replicate-secret-to-regions", "--secret-id", "\(arn)", "--add-replica-regions", "Region=\(replica.region)\(key)")
             return Finding(
                 "replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
                 text: "The replica in \(replica.region) has failed: \(result.reason(for: replica, of: row.key))",
@@ -133,7 +135,7 @@ struct ReplicaFindings: Sendable {
 
     /// Reads the first rows, and counts the others.
     private func list(_ rows: some RandomAccessCollection<[UInt8]>, _ finding: ([UInt8]) throws -> Finding?) rethrows -> [Finding] {
-        let listed = try rows.prefix(Finding.listedMax).compactMap(finding)
+        let listed = try rows.prefix(scope.listedMax).compactMap(finding)
         guard let last = listed.last, rows.count > listed.count else { return listed }
         return listed + [last.andMore(rows.count - listed.count)]
     }

@@ -1,4 +1,5 @@
 internal import AWSClient
+internal import Encodings
 internal import LMDB
 internal import Operator
 internal import Secrets
@@ -30,34 +31,54 @@ final class RotationFindings: Sendable {
     func findings(at now: Timestamp, _ instant: ContinuousClock.Instant) throws -> [Finding] {
         // No rotation can go on, whatever else is wrong with it.
         guard try !store.areRotationsPaused() else { return [Self.paused] }
-        let (findings, busyAccounts) = try store.withIndex(RotationGroup.self) { index, txn in
+        let busyAccounts = try store.withIndex(RotationGroup.self) { index, _ in
+            Set(index.entries.keys.filter { $0.kind != .scheduled }.map(\.account))
+        }
+        return try findings(in: .summary, at: now) + withoutRunner(busyAccounts, at: instant) + overdueDeletions(at: now)
+    }
+
+    /// The findings on single secrets: rotations that fail or are overdue.
+    func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
+        try store.withIndex(RotationGroup.self) { index, txn in
             var findings: [Finding] = []
-            for (group, entries) in index.entries {
+            for (group, entries) in index.entries where scope.includes(group.account) {
                 switch group.kind {
-                case .failing: findings += try list(entries[...], of: group, in: txn)
-                case .scheduled: findings += try list(index.entries(of: group, before: now), of: group, in: txn)
+                case .failing: findings += try list(entries[...], of: group, limit: scope.listedMax, in: txn)
+                case .scheduled: findings += try list(index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
                 case .underWay: break
                 }
             }
-            return (findings, Set(index.entries.keys.filter { $0.kind != .scheduled }.map(\.account)))
+            return findings
         }
-        return findings + (try withoutRunner(busyAccounts, at: instant))
     }
 
     private static let paused = Finding(
         "rotation-paused", .warning,
-        text: "No secret is rotated and no function runs, because this cluster was restored from a snapshot. Resume only when the original "
-            + "cluster is gone for good.",
+        text: "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster was restored from a snapshot. "
+            + "Resume only when the original cluster is gone for good.",
         advice: "conclave rotation resume --data-dir DIRECTORY")
+
+    private func overdueDeletions(at now: Timestamp) throws -> [Finding] {
+        guard let hold = try store.deletionHold(at: now), let end = hold.endsAt, try !store.deletions(heldBy: hold, limit: 1).isEmpty else {
+            return []
+        }
+        let time = UTCTime(millisecondsSince1970: end.millisecondsSince1970).text.prefix(19) + "Z"
+        return [
+            Finding(
+                "deletions-overdue", .warning,
+                text: "Secrets, parameters or KMS keys were overdue for deletion after the restore. They will be deleted at \(time).",
+                advice: "List them, and keep those that you need: conclave rotation resume --data-dir DIRECTORY", since: hold.through, expires: end)
+        ]
+    }
 
     // MARK: Secrets
 
     /// Reads the oldest rows, and counts the others.
-    private func list(_ entries: ArraySlice<TableIndex<RotationGroup>.Entry>, of group: RotationGroup, in txn: borrowing ReadTransaction) throws
-        -> [Finding]
-    {
+    private func list(
+        _ entries: ArraySlice<TableIndex<RotationGroup>.Entry>, of group: RotationGroup, limit: Int, in txn: borrowing ReadTransaction
+    ) throws -> [Finding] {
         var findings: [Finding] = []
-        for entry in entries.prefix(Finding.listedMax) {
+        for entry in entries.prefix(limit) {
             guard let (rotation, arn) = try store.namedRotation(row: entry.key, of: group.account, in: txn) else { continue }
             let (text, advice) = group.kind == .failing ? try failure(of: rotation, arn, in: txn) : delay(of: rotation, arn)
             findings.append(

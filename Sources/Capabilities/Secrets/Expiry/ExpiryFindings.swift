@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Encodings
 internal import LMDB
 internal import Operator
@@ -5,7 +6,7 @@ internal import State
 
 /// Secrets that have expired or will soon, and tags that cannot be understood. Only the records of the listed secrets are read.
 struct ExpiryFindings {
-    private enum Trouble: String {
+    private enum Trouble: String, CaseIterable {
         case expired = "secret-expired"
         case expiring = "secret-expiring"
         case invalidTag = "expiry-tag-invalid"
@@ -13,20 +14,20 @@ struct ExpiryFindings {
 
     private typealias Index = TableIndex<ExpiryGroup>
 
-    /// Of one code, in all accounts together.
-    private static let listedInAllMax = 200
+    static let codes = Set(Trouble.allCases.map(\.rawValue))
 
     let store: StateStore
     let now: Timestamp
+    var scope = FindingScope.summary
 
     func all() throws -> [Finding] {
         try store.withIndex(ExpiryGroup.self) { index, txn in
-            let accounts = Set(index.entries.keys.map(\.account)).sorted { $0.rawValue < $1.rawValue }
+            let accounts = Set(index.entries.keys.map(\.account)).filter(scope.includes).sorted { $0.rawValue < $1.rawValue }
             var findings: [Finding] = []
             for trouble in [Trouble.expired, .expiring, .invalidTag] {
-                var room = Self.listedInAllMax
+                var room = scope.listedInAllMax
                 for account in accounts {
-                    let (keys, count) = secrets(with: trouble, of: account, in: index, limit: min(room, Finding.listedMax))
+                    let (keys, count) = secrets(with: trouble, of: account, in: index, limit: min(room, scope.listedMax))
                     room -= keys.count
                     for key in keys {
                         guard let record = try store.record(row: key, in: txn) else { continue }
@@ -65,7 +66,7 @@ struct ExpiryFindings {
     private func finding(_ trouble: Trouble, of record: SecretRecord, primary: String?) -> Finding {
         let arn = store.arn(of: record).description
         let (owner, tag) = (Finding.Owner.secret(record.account, arn: arn), ExpiryTag.key.rawValue)
-        let setTag = "aws secretsmanager tag-resource --secret-id \(arn) --tags Key=\(tag),Value=YYYY-MM-DD"
+        let setTag = AWSCommand.text("secretsmanager", "tag-resource", "--secret-id", arn, "--tags", "Key=\(tag),Value=YYYY-MM-DD")
         let atPrimary = primary.map { "Change the primary of this replica, in the region \($0)." }
         guard trouble != .invalidTag, let expiry = record.expiry else {
             let text = "The tag \(tag) has no effect: its value is not a day (2030-12-31), a time (2030-12-31T12:00:00Z) or 'never'."
@@ -74,7 +75,7 @@ struct ExpiryFindings {
         let isByTag = if case .date = record.expiryTag { true } else { false }
         let end = UTCTime(millisecondsSince1970: expiry.end.millisecondsSince1970).text.prefix(19) + "Z"
         let what = isByTag ? "By its tag \(tag), the secret" : "A certificate or token in the current value"
-        let putValue = "conclave secret set \(arn) --file FILE"
+        let putValue = "conclave secret set \(arn.asShellWord) --file FILE"
         var found = finding(
             trouble, owner: owner, subject: arn, text: "\(what) \(trouble == .expired ? "expired" : "expires") at \(end).",
             advice: atPrimary ?? (isByTag ? "Renew the value, then: \(setTag)" : putValue),

@@ -29,6 +29,13 @@ package struct Finding: Hashable, Sendable {
             case .account(let account), .secret(let account, _), .resource(let account, _): account
             }
         }
+
+        var arn: String? {
+            switch self {
+            case .cluster, .account: nil
+            case .secret(_, let arn), .resource(_, let arn): arn
+            }
+        }
     }
 
     /// Stable, as scripts and alerts name it: lower case with hyphens, such as `disk-low`.
@@ -40,7 +47,8 @@ package struct Finding: Hashable, Sendable {
     /// What is wrong and what follows from it, in whole sentences.
     package let text: String
     /// The command that fixes it, or a sentence if no command does. `conclave status` replaces `DIRECTORY` in `--data-dir DIRECTORY` with the
-    /// directory that it was given. A command that must run on one particular node says `--data-dir ITS_DIRECTORY`.
+    /// directory that it was given. A command that must run on one particular node says `--data-dir ITS_DIRECTORY`. ``AWSCommand`` writes
+    /// the commands of the AWS CLI.
     package internal(set) var advice: String
     /// Nil if the capability does not know. The node then fills in when it first saw the finding.
     package var since: Timestamp?

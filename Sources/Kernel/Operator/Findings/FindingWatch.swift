@@ -1,3 +1,4 @@
+internal import API
 internal import Node
 internal import Raft
 internal import State
@@ -50,6 +51,7 @@ package final class FindingWatch: Sendable {
         let kernel = [
             Check(name: "Nodes") { try await node.clusterFindings(commits) },
             Check(name: "State") { try await node.stateFindings() },
+            Check(name: "Throttling") { try node.services().admission.throttled.lasting().map(Finding.throttled) },
             Check(name: "Certificate") { certificate.findings(of: watched.id, at: watched.now()) },
         ]
         let others = capabilities.map { capability in Check(name: Self.name(of: capability)) { try await capability.findings() } }

@@ -1,3 +1,4 @@
+internal import API
 package import ArgumentParser
 internal import CommandLine
 internal import Node
@@ -34,50 +35,14 @@ package struct StatusCommand: AsyncParsableCommand {
 
     private func ask(_ lookout: Lookout) async throws -> StatusReport {
         do {
-            return try await lookout.ask(GetStatus())
+            var report = try await lookout.ask(GetStatus())
+            if report.findings.contains(where: { AWSCommand.lacksEndpoint($0.advice) }), let endpoint = lookout.endpoint() {
+                report.fillIn(endpoint: endpoint)
+            }
+            return report
         } catch {
             FileHandles.say("Error: \(error)")
             throw ExitCode(3)
         }
-    }
-}
-
-/// The findings of the cluster, as far as the caller may see them.
-struct GetStatus: Look {
-    static let name = "GetStatus"
-    static let cost = LookCost.light
-    static let needsMajority = false
-    /// Every account sees these: they say why its calls are refused, and DescribeCluster shows it the same facts.
-    private static let outages: Set = ["no-majority", "no-leader", "disk-low", "clocks-disputed"]
-
-    func answer(for viewer: Viewer, on node: NodeContext) async throws -> StatusReport {
-        let report = try await node.statusReport()
-        var visible: [Finding] = []
-        for finding in report.findings {
-            switch finding.owner {
-            case .cluster: if viewer.seesCluster || Self.outages.contains(finding.code) { visible.append(finding) }
-            case .account(let account): if viewer.sees(account) { visible.append(finding) }
-            case .secret(let account, let arn), .resource(let account, let arn):
-                if viewer.sees(account), await viewer.mayDescribe(arn) { visible.append(finding) }
-            }
-        }
-        var answer = StatusReport(cluster: viewer.seesCluster ? report.cluster : nil, findings: visible)
-        if !viewer.seesCluster {
-            answer.notice = Viewer.limitNotice
-        } else if visible.count < report.findings.count {
-            answer.notice = "Findings on secrets that you may not describe are left out."
-        }
-        return answer
-    }
-
-    func ask(_ node: AdminClient) throws -> StatusReport {
-        var report: StatusReport
-        do {
-            report = try JSONText.value(StatusReport.self, from: try node.ask(ClusterRequest.findings))
-        } catch let refusal as CommandFailure where refusal.description == AdminHandler.Answer.unknownRequest.error {
-            report = StatusReport(ofOlderNode: try node.status().status, at: WallClock.now)
-        }
-        report.fillIn(dataDirectory: node.directory.path)
-        return report
     }
 }

@@ -50,6 +50,10 @@ package struct StatusReport: Codable, Sendable {
         for index in findings.indices { findings[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(path.forShell)") }
     }
 
+    mutating func fillIn(endpoint: String) {
+        for index in findings.indices { findings[index].advice = AWSCommand.filled(findings[index].advice, endpoint: endpoint) }
+    }
+
     var text: ColouredText {
         var text: ColouredText = ""
         if let cluster {

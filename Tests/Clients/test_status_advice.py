@@ -1,0 +1,126 @@
+"""What `conclave status` tells each caller: advice that is safe to paste, and findings that are filtered by rights before the list is cut."""
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from support import findings
+from support.identities import as_somebody, document
+from support.keys import neighbour
+from support.marks import LONG
+from support.node import ACCOUNT, Node
+from support.operator import conclave
+from support.parameters import User, get, parameter_policy, put, statement
+from support.waiting import wait_for
+from test_awscli import AWS
+
+pytestmark = pytest.mark.about("iam", "parameterstore", "secrets")
+
+PARAMETER = "/app/key"
+ADVISED = ("role-open", "parameter-expires-soon")
+
+
+def expiring(days: int) -> str:
+    expiration = parameter_policy("Expiration", Timestamp=(datetime.now(UTC) + timedelta(days=days)).strftime("%Y-%m-%dT%H:%M:%SZ"))
+    return json.dumps([expiration, parameter_policy("ExpirationNotification", Before="5", Unit="Days")])
+
+
+@pytest.fixture(scope="module")
+def world(tmp_path_factory):
+    """The cluster's account and a tenant both have the role `deploy` and PARAMETER, but only the tenant's are findings.
+
+    The cluster's account has more expired secrets than are listed; `pay/cert` comes last."""
+    node = Node(tmp_path_factory.mktemp("advice"), options=["--short-schedules", "true"])
+    try:
+        node.init()
+        tenant = neighbour(node.start())
+        assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", node.data).returncode == 0
+        ssm = node.client(service="ssm")
+        for index, name in enumerate([*(f"other/{number}" for number in range(25)), "pay/cert"]):
+            node.client().create_secret(Name=name, Tags=[{"Key": "conclave:expires", "Value": f"2020-01-{index + 1:02}"}])
+        put(ssm, PARAMETER, Value="old")
+        put(as_somebody(node, tenant.credentials, "ssm"), PARAMETER, Value="old", Tier="Advanced", Policies=expiring(2))
+        for iam, trusted in ((node.client(service="iam"), ACCOUNT), (as_somebody(node, tenant.credentials, "iam"), "*")):
+            iam.create_role(RoleName="deploy", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": trusted}))
+
+        def complete_findings() -> dict | None:
+            found = {finding["code"]: finding for finding in findings.status(node)["findings"]}
+            return found if {*ADVISED, "secret-expired"} <= set(found) and found["secret-expired"].get("count") == 6 else None
+
+        local = wait_for(complete_findings, findings.SECONDS, "the findings", every=0.3)
+        yield SimpleNamespace(node=node, tenant=tenant, account=tenant.arn.split(":")[4], local=local)
+    finally:
+        node.end()
+
+
+def remote_status(node: Node, **variables: str) -> tuple[int, list[dict]]:
+    done = conclave("status", "--format", "json", **{**node.client_environment(), **variables})
+    assert done.stdout, done.stderr
+    return done.returncode, json.loads(done.stdout)["findings"]
+
+
+def test_advice_names_the_account_and_has_the_endpoint(world):
+    remote = {finding["code"]: finding for finding in remote_status(world.node)[1]}
+    for code in ADVISED:
+        advice = world.local[code]["advice"]
+        assert advice.startswith(f"With a key of account {world.account}: aws ") and remote[code]["advice"] == advice
+        assert advice.count("aws ") == advice.count(f" --endpoint-url {world.node.endpoint}") == 2
+
+
+@LONG
+@pytest.mark.parametrize("code", ADVISED)
+def test_pasted_advice_changes_only_its_own_account(world, code, tmp_path):
+    node, tenant, advice = world.node, world.tenant.credentials, world.local[code]["advice"]
+    # Checked before anything runs: a command without the endpoint could call AWS.
+    assert advice.count("aws ") == advice.count(f" --endpoint-url {node.endpoint}") > 0
+    (tmp_path / "FILE").write_text(document("sts:AssumeRole", Principal={"AWS": world.account}))
+    (tmp_path / "POLICIES").write_text("[{}]")
+    root = {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key}
+
+    def state(key: dict) -> object:
+        if code == "role-open":
+            return as_somebody(node, key, "iam").get_role(RoleName="deploy")["Role"]["AssumeRolePolicyDocument"]
+        return get(as_somebody(node, key, "ssm"), PARAMETER)["Value"]
+
+    def paste(key: dict) -> subprocess.CompletedProcess:
+        environment = node.client_environment() | {
+            "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"], "AWS_EC2_METADATA_DISABLED": "true",
+            "HOME": str(tmp_path), "PATH": f"{AWS.parent}:{os.environ['PATH']}"}
+        command = ["sh", "-c", advice[advice.index("aws "):]]
+        return subprocess.run(command, cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+
+    before = state(root), state(tenant)
+    done = paste(root)
+    assert (done.returncode, done.stderr, (state(root), state(tenant))) == (1, "", before)
+    done = paste(tenant)
+    assert done.returncode == 0, done.stderr
+    assert state(root) == before[0] and state(tenant) != before[1]
+    wait_for(lambda: not findings.shown(node, code), findings.SECONDS, "the finding to end", every=0.3)
+
+
+@pytest.mark.parametrize(("pattern", "names", "rest"), [
+    ("pay/*", ["pay/cert"], None), ("none/*", [], None), ("other/*", [f"other/{number}" for number in range(20)], 5)])
+def test_findings_are_filtered_by_rights_before_they_are_cut(world, pattern, names, rest):
+    node = world.node
+    who = User(node, statement("Allow", "conclave:GetStatus"), statement("Allow", "secretsmanager:DescribeSecret", node.arn(pattern)))
+    assert expired(node, who) == (names, rest)
+
+
+def test_the_count_of_the_rest_leaves_out_denied_secrets(world):
+    node = world.node
+    who = User(
+        node, statement("Allow", "conclave:GetStatus secretsmanager:DescribeSecret"),
+        statement("Deny", "secretsmanager:DescribeSecret", node.arn("pay/*")))
+    assert expired(node, who) == ([f"other/{number}" for number in range(20)], 5)
+
+
+def expired(node: Node, who: User) -> tuple[list[str], int | None]:
+    """The names of the expired secrets that are listed, and the count of the others."""
+    found = [finding for finding in remote_status(node, **who.variables)[1] if finding["code"] == "secret-expired"]
+    names = [finding["secret"].split(":")[6].rpartition("-")[0] for finding in found if "count" not in finding]
+    return names, next((finding["count"] for finding in found if "count" in finding), None)
