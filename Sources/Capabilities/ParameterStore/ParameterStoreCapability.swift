@@ -17,7 +17,13 @@ package struct ParameterStoreCapability: Capability {
 
     package init(on node: NodeContext) { self.node = node }
 
-    package func makeComponents() -> [any Component] { [ParameterGuide(store: node.store)] }
+    package func makeComponents() -> [any Component] {
+        let findings = ResourceFindings<Self>(codes: ParameterFindings.codes) { [node] in
+            try ParameterFindings(store: node.store, now: node.member.node.clock.now, scope: $0).all()
+        }
+        return [ParameterGuide(store: node.store), findings]
+    }
+
     package func serve(_ services: Services) -> [any LeaderTask] { [PolicyEnforcer(logger: node.logger)] }
 
     package func addMetrics(to page: inout MetricsPage) {

@@ -23,7 +23,12 @@ package struct ReplicasCapability: Capability {
 
     package init(on node: NodeContext) { (self.node, listener) = (node, node.prepared(RegionListener.self)) }
 
-    package func makeComponents() -> [any Component] { [] }
+    package func makeComponents() -> [any Component] {
+        let findings = ResourceFindings<Self>(codes: ["replica-failed", "account-replica-failed"]) { [store = node.store, contacts] in
+            try ReplicaFindings(store: store, contacts: contacts, scope: $0).findings(at: WallClock.now)
+        }
+        return [findings]
+    }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
         let (member, clock) = (node.member, node.member.node.clock)

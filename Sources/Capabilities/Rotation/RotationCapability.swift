@@ -14,7 +14,7 @@ package struct RotationCapability: Capability {
     package static var services: [Service] { [.lambda, .conclaveRotation] }
     package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [AdminRoute(RotationRequest.self) { try await $1.answer(by: $0.node.member) }] }
+    package static var requests: [AdminRoute<Self>] { [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) }] }
 
     private let node: NodeContext
     private let watch: RotationFindings
@@ -24,7 +24,10 @@ package struct RotationCapability: Capability {
     package func makeComponents() -> [any Component] {
         let runners = RunnerRegister { [member = node.member] in try await member.askAboutWorkers($0) }
         node.member.answerWorkerQuestions { [weak runners] in runners?.answer($0) ?? ByteBuffer() }
-        return [FunctionSessions(), runners]
+        let findings = ResourceFindings<Self>(codes: ["rotation-failing", "rotation-overdue"]) { [watch] in
+            try watch.findings(in: $0, at: WallClock.now)
+        }
+        return [FunctionSessions(), runners, findings]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] { [RotationScheduler(logger: node.logger)] }
@@ -50,8 +53,8 @@ extension RotationCapability {
     /// What commands say of a cluster whose rotations are paused.
     package static func pauseNotice(dataDirectory: String = "DIRECTORY") -> String {
         """
-        Rotations are paused, and no function runs, because this cluster was restored from a snapshot. When it takes the place of the original \
-        for good, run on one of its nodes: conclave rotation resume --data-dir \(dataDirectory)
+        Rotations are paused, and no function runs, because this cluster was restored from a snapshot. Scheduled deletions wait too. When it \
+        takes the place of the original for good, run on one of its nodes: conclave rotation resume --data-dir \(dataDirectory)
         """
     }
 }

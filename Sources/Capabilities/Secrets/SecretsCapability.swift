@@ -29,7 +29,10 @@ package struct SecretsCapability<Main: SecretFollowing>: Capability {
         let (log, keyTerm) = (node.member.node, node.store.keyring.currentTerm)
         let (applier, clock) = (log.applier, log.clock)
         let recorder = AccessRecorder(log: log, keyTerm: keyTerm, clock: { clock.now }) { applier.whenEverythingIsVisible($0) }
-        return [recorder, SecretPolicyPresence(store: node.store, applier: applier), DescribedSecrets()]
+        let findings = ResourceFindings<Self>(codes: ExpiryFindings.codes) { [store = node.store] in
+            try ExpiryFindings(store: store, now: clock.now, scope: $0).all()
+        }
+        return [recorder, SecretPolicyPresence(store: node.store, applier: applier), DescribedSecrets(), findings]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] { [DeletionSweeper(logger: node.logger)] }

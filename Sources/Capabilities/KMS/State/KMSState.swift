@@ -5,7 +5,11 @@ package import State
 
 /// What KMS adds to the replicated state.
 package enum KMSState {
-    package static let description = StateDescription(commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() })
+    package static let description = StateDescription(
+        commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() },
+        overdue: { store, time, limit in
+            try store.keys { $0.isDeleted(by: time) }.prefix(limit).map { OverdueDeletion(.key, arn: $0.id.arn(in: store.scope)) }
+        })
 }
 
 extension StateTables {
@@ -15,7 +19,7 @@ extension StateTables {
 
 extension TableDescription {
     /// Sort of thing, account, name -> sealed record of a KMS key, an alias or a grant.
-    static let keys = TableDescription("keys", place: 23, sweep: .sealed(.keys), verify: nil)
+    package static let keys = TableDescription("keys", place: 23, sweep: .sealed(.keys), verify: nil)
     /// Reference of one generation of a KMS key -> its material, wrapped by the keyring for that reference, and sealed.
     static let keyMaterial = TableDescription(
         "keyMaterial", place: 24, sweep: .sealed(.keyMaterial) { row, key, step in try step.renew(material: row, at: key) },

@@ -15,14 +15,21 @@ package struct FoundKey: Sendable {
 extension StateStore {
     package func key(_ name: KeyName) throws -> FoundKey? {
         try environment.read { txn in
-            guard let id = try keyID(name, in: txn), let record = try key(id, in: txn), let revision = try accessRevision(of: id.account, in: txn)
-            else { return nil }
-            let basis = AccessBasis(account: id.account, revision: revision)
+            guard let record = try shownKey(name, in: txn), let revision = try accessRevision(of: name.account, in: txn) else { return nil }
+            let basis = AccessBasis(account: name.account, revision: revision)
             return FoundKey(record: record, basis: basis, appliedIndex: try position(in: txn).appliedIndex)
         }
     }
 
-    /// The UUIDs of an account's keys, the default key among them, in order.
+    private func shownKey(_ name: KeyName, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
+        guard [.alias(name.account, ParameterDefaultKey.alias), .key(ParameterDefaultKey.id(in: name.account))].contains(name) else {
+            guard let id = try keyID(name, in: txn) else { return nil }
+            return try key(id, in: txn)
+        }
+        return try key(DefaultKey.id(in: name.account), in: txn).map(ParameterDefaultKey.record(like:))
+    }
+
+    /// The UUIDs of an account's keys, the default keys among them, in order.
     ///
     /// - Parameter last: Only those behind it; so in the other lists.
     package func keyUUIDs(of account: AccountID, after last: String = "", limit: Int = .max) throws -> [String] {
@@ -34,8 +41,9 @@ extension StateStore {
                 return found.count < limit ? .continue : .stop
             }
         }
-        let given = DefaultKey.id(in: account).uuid
-        if given > last { found.insert(given, at: found.firstIndex { $0 > given } ?? found.count) }
+        for given in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid] where given > last {
+            found.insert(given, at: found.firstIndex { $0 > given } ?? found.count)
+        }
         return Array(found.prefix(limit))
     }
 
@@ -49,13 +57,14 @@ extension StateStore {
         }
     }
 
-    /// By name, that of the default key among them.
+    /// By name, those of the default keys among them.
     package func aliases(of account: AccountID, after last: String = "", limit: Int = .max) throws -> [KeyAlias] {
         try environment.read { txn -> [KeyAlias] in
             var found: [KeyAlias] = try keyRows(KeyRow.alias.of(account), after: last, limit: limit, in: txn) { reader throws(DecodingFailure) in
                 try reader.keyAlias()
             }
-            if DefaultKey.alias > last, let given = try alias(DefaultKey.alias, of: account, in: txn) {
+            for name in [DefaultKey.alias, ParameterDefaultKey.alias] where name > last {
+                guard let given = try shownAlias(name, of: account, in: txn) else { continue }
                 found.insert(given, at: found.firstIndex { $0.name > given.name } ?? found.count)
             }
             return Array(found.prefix(limit))
@@ -63,7 +72,12 @@ extension StateStore {
     }
 
     package func alias(_ name: String, of account: AccountID) throws -> KeyAlias? {
-        try environment.read { txn in try alias(name, of: account, in: txn) }
+        try environment.read { txn in try shownAlias(name, of: account, in: txn) }
+    }
+
+    private func shownAlias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyAlias? {
+        guard name == ParameterDefaultKey.alias else { return try alias(name, of: account, in: txn) }
+        return try shownKey(.alias(account, name), in: txn).map { KeyAlias(name: name, key: $0.id, createdAt: $0.createdAt, changedAt: $0.createdAt) }
     }
 
     /// By id.
@@ -184,6 +198,12 @@ extension StateStore {
 
     func grants(on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyGrant] {
         try keyRows(KeyRow.grant.of(key), in: txn) { reader throws(DecodingFailure) in try reader.keyGrant() }
+    }
+
+    /// Nil for the row of an alias or a grant.
+    package func key(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyRecord? {
+        guard row.first == KeyRow.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
+        return try decode(keyRow: opened) { reader throws(DecodingFailure) in try reader.keyRecord() }
     }
 
     /// The key that an alias or a grant is for; nil for the row of a key.

@@ -20,8 +20,10 @@ package struct KeySweeper: LeaderTask {
     /// What is refused, because somebody has changed its account meanwhile, is looked at again in the next sweep.
     func sweep(with state: StateHandle) async throws {
         let (store, now) = (state.store, state.now)
-        for due in try store.keys(where: { $0.isDue(at: now) }) where !Task.isCancelled {
-            guard let key = try store.key(.key(due.id)), key.record.isDue(at: now) else { continue }
+        let held = try store.deletionHold(at: now)?.through
+        func isDue(_ key: KeyRecord) -> Bool { key.isDue(at: now) && held.map(key.isDeleted(by:)) != true }
+        for due in try store.keys(where: isDue) where !Task.isCancelled {
+            guard let key = try store.key(.key(due.id)), isDue(key.record) else { continue }
             // Read before new material is wrapped, so that the entry is retired no later than the key around that material.
             let term = store.keyring.currentTerm
             let changes = key.record.state == .enabled ? try key.record.rotated(at: now, onDemand: false, store.keyring) : [.destroy(due.id)]
@@ -33,6 +35,8 @@ package struct KeySweeper: LeaderTask {
 }
 
 extension KeyRecord {
+    func isDeleted(by time: Timestamp) -> Bool { if case .pendingDeletion(let date) = state { date <= time } else { false } }
+
     /// As in AWS, the rotation of a disabled key waits until it is enabled.
     fileprivate func isDue(at now: Timestamp) -> Bool {
         switch state {

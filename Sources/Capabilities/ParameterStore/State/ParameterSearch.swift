@@ -53,7 +53,7 @@ struct ParameterSearch: Sendable {
         effortLeft = Effort.step
         let accountKey = StateKeys.account(account).array
         try store.environment.read { txn in
-            for range in ranges(within: reach) where position.starts(with: range) || position.lexicographicallyPrecedes(range) {
+            for range in Self.ranges(within: reach, under: prefix) where position.starts(with: range) || position.lexicographicallyPrecedes(range) {
                 let start = accountKey + range
                 try store.tables.parameters.raw.forEach(prefix: start.span.bytes, from: .at(accountKey + position), in: txn) { row, sealed in
                     let key = row.extracting(accountKey.count...).withUnsafeBytes { [UInt8]($0) }
@@ -70,7 +70,7 @@ struct ParameterSearch: Sendable {
     }
 
     /// What the keys begin with that need be looked at, in the order of the table.
-    private func ranges(within reach: Set<[UInt8]>) -> [[UInt8]] {
+    static func ranges(within reach: Set<[UInt8]>, under prefix: [UInt8]) -> [[UInt8]] {
         let granted = reach.filter { $0.starts(with: Self.arnWord) || Self.arnWord.starts(with: $0) }.map { Array($0.dropFirst(Self.arnWord.count)) }
         let common = granted.compactMap { $0.starts(with: prefix) ? $0 : prefix.starts(with: $0) ? prefix : nil }
         return common.map { Array($0.prefix(ParameterID.keptByteCount)) }.sorted { $0.lexicographicallyPrecedes($1) }

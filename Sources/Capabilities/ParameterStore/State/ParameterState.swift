@@ -5,7 +5,7 @@ package enum ParameterState {
     package static let description = StateDescription(
         commands: [ParameterCommand.self], answers: [ParameterAnswer.self], refusals: [ParameterFailure.self],
         tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals],
-        salvage: { try $0.salvageParameters() })
+        salvage: { try $0.salvageParameters() }, overdue: { try $0.expiredParameters(by: $1, limit: $2) })
 }
 
 extension StateTables {

@@ -33,8 +33,13 @@ struct PolicyEnforcer: LeaderTask {
     }
 
     static func commands(in store: StateStore, at now: Timestamp, forgets: Bool) throws -> [(account: AccountID, command: Command)] {
+        let hold = try store.deletionHold(at: now)
         let due = try store.withIndex(PolicyGroup.self) { index, txn in
-            try index.entries(of: .pending, before: now).prefix(commandsMax).compactMap { try store.parameter(at: $0.key.span.bytes, in: txn)?.id }
+            let entries = index.entries(of: .pending, before: now).filter { entry in
+                guard let hold, let expiration = index.time(of: entry.key, in: .expiration) else { return true }
+                return expiration > hold.through
+            }
+            return try entries.prefix(commandsMax).compactMap { try store.parameter(at: $0.key.span.bytes, in: txn)?.id }
         }
         let removed = forgets ? try store.expiredRemovals(of: ChangedParameter.self, by: now, limit: commandsMax) : []
         return due.map { ($0.account, .parameters(.enforcePolicies($0))) } + removed.map { ($0.id.account, .parameters(.forgetRemovals)) }

@@ -10,8 +10,13 @@ enum PolicyGroup: RowGroup {
 
     /// By the first policy that has not acted yet.
     case pending
+    /// By the time of the deletion.
+    case expiration
     /// By the time from which the notice holds.
     case notice(Notice, AccountID)
+
+    /// An expiration is announced for the last quarter of the version's life, but not for longer than this, unless a notification asks for more.
+    private static let noticeMillisecondsMax: Int64 = 7 * 86_400_000
 
     static let table = TableDescription.parameterPolicies
 
@@ -21,9 +26,24 @@ enum PolicyGroup: RowGroup {
         for policy in record.current.policies {
             guard let time = record.current.time(of: policy.rule) else { continue }
             if !policy.isFinished { times.append((.pending, time)) }
+            if case .expiration = policy.rule {
+                let life = max(0, time.millisecondsSince1970 - record.current.createdAt.millisecondsSince1970)
+                let notice = time.adding(milliseconds: -min(life / 4, noticeMillisecondsMax))
+                times += [(.expiration, time), (.notice(.expiresSoon, record.id.account), notice)]
+            }
             if case .expirationNotification = policy.rule { times.append((.notice(.expiresSoon, record.id.account), time)) }
             if case .noChangeNotification = policy.rule { times.append((.notice(.unchanged, record.id.account), time)) }
         }
         return Dictionary(times, uniquingKeysWith: min)
+    }
+}
+
+extension StateStore {
+    func expiredParameters(by time: Timestamp, limit: Int) throws -> [OverdueDeletion] {
+        try withIndex(PolicyGroup.self) { index, txn in
+            try index.entries(of: .expiration, before: time.adding(milliseconds: 1)).prefix(limit).compactMap { entry in
+                try parameter(at: entry.key.span.bytes, in: txn).map { OverdueDeletion(.parameter, arn: $0.id.arn(in: scope)) }
+            }
+        }
     }
 }

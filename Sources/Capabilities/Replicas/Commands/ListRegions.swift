@@ -1,10 +1,11 @@
+internal import API
 internal import CommandLine
 internal import Operator
 
 /// The paired regions: `conclave region list`. The node calls each of them.
 struct ListRegions: Look {
     static let name = "ListRegions"
-    static let cost = LookCost.heavy
+    static let cost = CostClass.scan
     static let needsMajority = true
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> RegionList {

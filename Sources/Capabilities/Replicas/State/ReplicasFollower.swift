@@ -61,8 +61,10 @@ package struct ReplicasFollower: SecretFollower {
         _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
     ) {}
 
-    package func dueDeletions(by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [SecretARN] {
-        try store.dueReplacedSecrets(by: time, limit: limit, in: txn)
+    package func dueDeletions(
+        after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction
+    ) throws -> [SecretARN] {
+        try store.dueReplacedSecrets(after: start, by: time, limit: limit, in: txn)
     }
 }
 

@@ -1,17 +1,22 @@
+internal import API
 internal import ArgumentParser
 internal import AuditRecords
+internal import CommandLine
+internal import Encodings
 internal import Node
 internal import Operator
+internal import Processes
 internal import State
 
 extension RotationCommands {
     /// For all accounts at once, so it is the operator's, and no call of the API.
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "resume", abstract: "Let a restored cluster rotate secrets and run functions again.",
+            commandName: "resume", abstract: "Let a restored cluster rotate secrets, run functions and carry out scheduled deletions again.",
             discussion: """
                 A restored cluster begins with its rotations paused, because they would change the passwords that the original cluster serves. Run \
-                this on the machine of any node, when the restored cluster has taken the place of the original for good. What is due begins at once.
+                this on the machine of any node, when the restored cluster has taken the place of the original for good. Rotations that are \
+                due begin at once. Secrets, parameters and KMS keys that are overdue for deletion are listed, and get seven more days.
 
                 Example:
                   conclave rotation resume --data-dir /var/lib/conclave
@@ -19,8 +24,19 @@ extension RotationCommands {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            _ = try node.ask(RotationRequest.resumeRotations)
-            node.done("Rotations are resumed.")
+            let json = try node.ask(RotationRequest.resumeRotations)
+            // A node of release 0.9.0 answers without a body.
+            guard let resumed = try? JSONText.value(RotationRequest.Resumed.self, from: json), let end = resumed.deletedAt else {
+                return node.done("Rotations are resumed.")
+            }
+            if node.format == .json { return FileHandles.print(JSONText.line(resumed)) }
+            FileHandles.print(
+                """
+                Rotations are resumed. These are overdue for deletion, and will be deleted at \(end):
+                \(TextTable.text(["KIND", "ARN"], resumed.overdue.map { [$0.kind.rawValue, $0.arn] }))\
+                To keep one, use RestoreSecret for a secret, CancelKeyDeletion for a key, or PutParameter with other policies for a parameter.
+
+                """)
         }
     }
 }
@@ -29,12 +45,30 @@ extension RotationCommands {
 enum RotationRequest: AdminRequest {
     case resumeRotations
 
+    struct Resumed: Codable {
+        var done = true
+        let overdue: [OverdueDeletion]
+        /// Nil if nothing is overdue.
+        let deletedAt: String?
+    }
+
     static var envelope: String? { nil }
     var patienceSeconds: Int { 60 }
     var auditFields: AuditFields? { AuditFields(.write, "ResumeRotations") }
 
-    func answer(by member: ClusterMember) async throws -> AdminHandler.Answer {
+    func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
+        let (store, member) = (node.store, node.member)
+        try await member.catchUp()
+        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.handle.now), try !store.deletions(heldBy: hold, limit: 1).isEmpty
+        {
+            throw OperatorError("what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
+        }
         let outcome = try await member.change(.function(.resumeAll))
-        return AdminHandler.Answer(error: outcome == .done ? nil : "rotations cannot be resumed: \(outcome)")
+        guard outcome == .done else { return AdminHandler.Answer(error: "rotations cannot be resumed: \(outcome)") }
+        try await member.catchUp()
+        let hold = try store.deletionHold(at: member.handle.now)
+        let overdue = try await blocking { try hold.map { try store.deletions(heldBy: $0) } ?? [] }
+        let end = overdue.isEmpty ? nil : hold?.endsAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
+        return AdminHandler.Answer(json: Resumed(overdue: overdue, deletedAt: end.map { String($0) }))
     }
 }

@@ -77,7 +77,7 @@ extension StateStore {
         }
     }
 
-    /// What the leader proposes for alarms whose time has come, the most overdue first. During the ``RotationPause`` those of rotations wait.
+    /// What the leader proposes for alarms whose time has come, the most overdue first. During the ``RestorePause`` those of rotations wait.
     func dueCommands(by now: Timestamp, limit: Int) throws -> [(account: AccountID, command: Command)] {
         try environment.read { txn in
             var due: [(account: AccountID, command: Command)] = []

@@ -39,5 +39,7 @@ package struct RotationFollower: SecretFollower {
         protection.rotationFunction = try store.rotation(of: record.number, in: txn)?.settings?.function
     }
 
-    package func dueDeletions(by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction) -> [SecretARN] { [] }
+    package func dueDeletions(
+        after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction
+    ) -> [SecretARN] { [] }
 }

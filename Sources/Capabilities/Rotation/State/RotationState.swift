@@ -6,7 +6,7 @@ package import State
 package enum RotationState {
     package static let description = StateDescription(
         commands: [SecretRotationCommand.self, FunctionCommand.self], refusals: [RotationFailure.self],
-        tables: [.rotations, .functions, .code, .invocations, .alarms], observers: [RotationObserver()], salvage: { try $0.salvageRotations() })
+        tables: [.rotations, .functions, .code, .invocations, .alarms], salvage: { try $0.salvageRotations() })
 }
 
 extension StateTables {
@@ -35,17 +35,4 @@ extension SweptTable {
     static let code = SweptTable(rawValue: 10)
     static let invocations = SweptTable(rawValue: 11)
     static let rotations = SweptTable(rawValue: 15)
-}
-
-private struct RotationObserver: StateObserver {
-    func follow(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) {
-        switch event {
-        case .accountWillChange, .accountChanged, .unusedTokensRevoked, .restored, .refounded: break
-        }
-    }
-
-    /// Begins the ``RotationPause``.
-    func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
-        try store.sealOutsideLog(RotationPause.row, in: store.tables.cluster, key: RotationPause.key, &txn)
-    }
 }

@@ -8,7 +8,7 @@ package struct RotationReport: Sendable {
     package let record: SecretRecord
     package let rotation: SecretRotation
     package let invocation: Invocation?
-    /// See ``RotationPause``.
+    /// See ``RestorePause``.
     package let isClusterPaused: Bool
 }
 

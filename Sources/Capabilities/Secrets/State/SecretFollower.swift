@@ -33,7 +33,7 @@ package protocol SecretFollower: Sendable {
     /// The record is gone; its versions go next.
     func removed(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 
-    /// Destroys what the follower has kept of a secret of that ARN, if ``dueDeletions(by:limit:in:_:)`` names it at the mutation's time.
+    /// Destroys what the follower has kept of a secret of that ARN, if ``dueDeletions(after:by:limit:in:_:)`` names it at the mutation's time.
     func purge(_ secret: SecretReference, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 
     // MARK: Queries
@@ -52,7 +52,9 @@ package protocol SecretFollower: Sendable {
     ) throws
 
     /// The secrets that only the follower still keeps, and whose time is up.
-    func dueDeletions(by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [SecretARN]
+    func dueDeletions(
+        after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction
+    ) throws -> [SecretARN]
 }
 
 /// The list of followers, as the context of ``SecretsState``.

@@ -7,7 +7,8 @@ package enum SecretsState {
         StateDescription(
             commands: [SecretCommand.self], answers: [SecretAnswer.self], refusals: [SecretFailure.self],
             tables: [.secrets, .values, .policies, .listing, .deletions, .versions, .dated, .removals], migrations: [versionsApart],
-            context: SecretFollowers(followers), salvage: { try $0.salvageSecrets() })
+            context: SecretFollowers(followers), salvage: { try $0.salvageSecrets() },
+            overdue: { try $0.dueDeletions(by: $1, limit: $2).map { OverdueDeletion(.secret, arn: "\($0)") } })
     }
 
     /// Versions without labels get rows of their own.
@@ -33,7 +34,7 @@ extension TableDescription {
     /// Value number -> wrapped data key and ciphertext. Appended; the ciphertext never changes. Verified with its secret.
     static let values = TableDescription("values", place: 1, sweep: .valuesLeftBehind, verify: nil, isSealed: false, isMirrored: false)
     /// Secret number -> sealed text of the resource policy, apart from the record so that reads of values do not decrypt it.
-    static let policies = TableDescription("policies", place: 2, sweep: .sealed(.policies), verify: nil)
+    package static let policies = TableDescription("policies", place: 2, sweep: .sealed(.policies), verify: nil)
     /// Account, sort order, sort key -> secret: what `ListSecrets` walks over. See ``ListKey``.
     static let listing = TableDescription("listing", place: 3, sweep: nil, verify: { try $0.checkListing() }, isMirrored: false)
     /// Deletion date, secret number -> secret: what is due.

@@ -28,7 +28,8 @@ package struct DeletionSweeper: LeaderTask {
     func sweep(with state: StateHandle) async -> Int {
         let now = state.now
         do {
-            let due = try state.store.dueDeletions(by: now, limit: Self.secretsPerSweepMax)
+            let held = try state.store.deletionHold(at: now)?.through
+            let due = try state.store.dueDeletions(after: held, by: now, limit: Self.secretsPerSweepMax)
             return await state.propose(all: due.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
         } catch {
             logger.warning("secrets that are due for deletion cannot be listed", metadata: ["error": "\(error)"])

@@ -16,6 +16,7 @@ package final class Schema: Sendable {
     let pairedClusters: (any PairedClusters)?
     /// In the order of their capabilities.
     let salvageSteps: [Salvage.Step]
+    let overdueListers: [OverdueDeletion.Lister]
     let commandDecoders: TagDecoders<any StateCommand>
     let answerDecoders: TagDecoders<any StateAnswer>
     let refusalDecoders: TagDecoders<any StateRefusal>
@@ -35,6 +36,7 @@ package final class Schema: Sendable {
         pairedClusters = observers.lazy.compactMap { $0 as? any PairedClusters }.first
         contexts = all.compactMap(\.context)
         salvageSteps = all.compactMap(\.salvage)
+        overdueListers = all.compactMap(\.overdue)
         refusals = all.flatMap(\.refusals)
 
         var commands = TagDecoders<any StateCommand>()

@@ -8,14 +8,16 @@ package struct StateDescription: Sendable {
     let observers: [any StateObserver]
     let context: (any AnyObject & Sendable)?
     let salvage: Salvage.Step?
+    let overdue: OverdueDeletion.Lister?
 
     /// - Parameters:
     ///   - context: What the capability's own rules need of the running program; see ``Schema/context(_:)``.
     ///   - salvage: Makes the capability's rows agree again when some are lost.
+    ///   - overdue: For a capability with scheduled deletions. Its leader task must respect ``StateStore/deletionHold(at:)``.
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [], refusals: [any StateRefusal.Type] = [],
         tables: [TableDescription] = [], migrations: [Migration] = [], observers: [any StateObserver] = [],
-        context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil
+        context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil, overdue: OverdueDeletion.Lister? = nil
     ) {
         self.commands = commands
         self.answers = answers
@@ -25,6 +27,7 @@ package struct StateDescription: Sendable {
         self.observers = observers
         self.context = context
         self.salvage = salvage
+        self.overdue = overdue
     }
 
     /// Of a capability without state.

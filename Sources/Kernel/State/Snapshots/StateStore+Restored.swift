@@ -4,8 +4,8 @@ internal import Keyring
 package import LMDB
 
 extension StateStore {
-    /// Takes the original's authority from a state that was just installed from a snapshot: it gets a session key of its own, and each
-    /// ``StateObserver`` does its part.
+    /// Takes the original's authority from a state that was just installed from a snapshot: it gets a session key of its own, the
+    /// ``RestorePause`` begins, and each ``StateObserver`` does its part.
     ///
     /// Before the new cluster's log begins, and not by a mutation: that would have the snapshot's level, whose rules must not change. Other nodes
     /// get these rows with their first image. Releases before 0.9 keep them and ignore them.
@@ -13,6 +13,7 @@ extension StateStore {
         try environment.write { txn in
             let key = SessionKeys.Key(number: try sessionKeys(in: txn).current.number + 1, seed: SecureRandom.bytes(32))
             try sealOutsideLog(SessionKeys(current: key).encode(), in: tables.cluster, key: StateKeys.sessionKeys, &txn)
+            try sealOutsideLog(RestorePause.row, in: tables.cluster, key: RestorePause.key, &txn)
             for observer in schema.observers { try observer.separateFromOriginal(self, in: &txn) }
         }
         try environment.synchronize()

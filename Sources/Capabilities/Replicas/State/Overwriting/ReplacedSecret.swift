@@ -64,11 +64,11 @@ extension StateStore {
     }
 
     /// Those whose window has passed.
-    func dueReplacedSecrets(by time: Timestamp, limit: Int, in txn: borrowing ReadTransaction) throws -> [SecretARN] {
+    func dueReplacedSecrets(after start: Timestamp?, by time: Timestamp, limit: Int, in txn: borrowing ReadTransaction) throws -> [SecretARN] {
         var due: [SecretARN] = []
         try forEachReplacedSecret(in: txn) { secret in
             guard due.count < limit, secret.deletionDate <= time else { return .stop }
-            due.append(arn(of: secret.record))
+            if start.map({ secret.deletionDate > $0 }) ?? true { due.append(arn(of: secret.record)) }
             return .continue
         }
         return due

@@ -67,6 +67,6 @@ package enum FunctionCommand: Equatable, Sendable {
     case expire(InvocationKey)
     /// Its caller has the result, or waits no longer.
     case forget(InvocationKey)
-    /// Ends the ``RotationPause``, for all accounts.
+    /// Ends the ``RestorePause``, for all accounts.
     case resumeAll
 }

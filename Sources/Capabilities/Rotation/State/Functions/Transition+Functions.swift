@@ -30,7 +30,7 @@ extension Transition {
             guard let invocation = try store.invocation(key, in: txn), let deadline = invocation.deadline, deadline <= mutation.at else { break }
             try end(invocation, with: nil, in: &txn)
         case .forget(let key): if let invocation = try store.invocation(key, in: txn) { try remove(invocation, in: &txn) }
-        case .resumeAll: try resumeRotations(in: &txn)
+        case .resumeAll: try endRestorePause(in: &txn)
         }
         return .done
     }

@@ -154,3 +154,22 @@ extension StateStore {
         }
     }
 }
+
+extension StateStore {
+    /// The secrets that rows of the table `policies` belong to. It walks over the index by creation, whose keys end with the secret's number.
+    package func secrets(withPolicyRows keys: Set<[UInt8]>) throws -> [[UInt8]: SecretARN] {
+        let prefixes = try accounts().map { ListKey.prefix(account: $0, order: .created) }
+        var found: [[UInt8]: SecretARN] = [:]
+        try environment.read { txn in
+            for prefix in prefixes {
+                try tables.listing.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, value in
+                    let number = key.withUnsafeBytes { Array($0.suffix(MemoryLayout<UInt64>.size)) }
+                    guard keys.contains(number), let row = ListKey.decode(value: value)?.secret else { return .continue }
+                    found[number] = try record(row: row, in: txn).map(arn(of:))
+                    return .continue
+                }
+            }
+        }
+        return found
+    }
+}

@@ -52,19 +52,22 @@ extension StateStore {
     }
 
     /// Secrets whose deletion date has come, the most overdue first.
-    package func dueDeletions(by time: Timestamp, limit: Int) throws -> [SecretARN] {
+    ///
+    /// - Parameter start: Leaves out those with a date up to this one.
+    package func dueDeletions(after start: Timestamp? = nil, by time: Timestamp, limit: Int) throws -> [SecretARN] {
         try environment.read { txn in
             var due: [SecretARN] = []
             try tables.deletions.raw.forEach(in: txn) { key, row in
                 guard due.count < limit, let date = StateKeys.number(decoding: key.extracting(first: 8)) else { return .stop }
                 guard date <= UInt64(time.millisecondsSince1970) else { return .stop }
+                if let start, date <= UInt64(start.millisecondsSince1970) { return .continue }
                 guard let record = try record(row: row.withUnsafeBytes { [UInt8]($0) }, in: txn) else {
                     throw StoreError.corrupted(table: tables.deletions.name)
                 }
                 due.append(arn(of: record))
                 return .continue
             }
-            for follower in secretFollowers { due += try follower.dueDeletions(by: time, limit: limit - due.count, in: self, txn) }
+            for follower in secretFollowers { due += try follower.dueDeletions(after: start, by: time, limit: limit - due.count, in: self, txn) }
             return due
         }
     }

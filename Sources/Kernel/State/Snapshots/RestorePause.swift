@@ -1,0 +1,77 @@
+internal import ByteCodec
+package import LMDB
+
+/// A restored cluster runs no function and carries out no scheduled deletion until its operator resumes it. The original may still run, and
+/// the restore may have been made to get back exactly what is overdue.
+///
+/// The pause is one row of the table `cluster`. Only a restore writes it, so whoever has seen no pause will never meet one. That is why no rule of
+/// `apply` asks for it: it is enough that the leader proposes nothing, and that no node hands an invocation to a runner.
+enum RestorePause {
+    static let key = ShortBytes { $0.write(raw: "rotationsPaused".utf8.span.bytes) }
+    /// Its format, and nothing else.
+    static let row: [UInt8] = [1]
+    /// Of the time at which the last pause ended.
+    static let resumedKey = ShortBytes { $0.write(raw: "resumedAt".utf8.span.bytes) }
+}
+
+/// The scheduled deletions that must wait after a restore.
+package struct DeletionHold: Sendable {
+    /// What is overdue when the operator resumes gets so many more days.
+    package static let days = 7
+
+    /// Deletions with a date up to this one wait.
+    package let through: Timestamp
+    /// Nil until the operator resumes.
+    package let endsAt: Timestamp?
+}
+
+/// Something that would be deleted, were it not for a ``DeletionHold``.
+package struct OverdueDeletion: Codable, Sendable {
+    /// Lists at most so many of one capability's resources whose date of deletion is at or before that time.
+    package typealias Lister = @Sendable (StateStore, Timestamp, _ limit: Int) throws -> [OverdueDeletion]
+
+    package enum Kind: String, Codable, Sendable { case secret, parameter, key }
+
+    package let kind: Kind
+    package let arn: String
+
+    package init(_ kind: Kind, arn: String) { (self.kind, self.arn) = (kind, arn) }
+}
+
+extension StateStore {
+    package func areRotationsPaused() throws -> Bool { try environment.read { txn in try areRotationsPaused(in: txn) } }
+
+    package func areRotationsPaused(in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        let key = RestorePause.key
+        return try tables.cluster.raw.contains(key.span.bytes, in: txn)
+    }
+
+    /// Nil if every deletion that is due may happen.
+    package func deletionHold(at now: Timestamp) throws -> DeletionHold? {
+        try environment.read { txn in
+            guard try !areRotationsPaused(in: txn) else { return DeletionHold(through: now, endsAt: nil) }
+            let key = RestorePause.resumedKey
+            guard let row = try open(tables.cluster, key: key.span.bytes, in: txn) else { return nil }
+            let resumedAt = try decode(tables.cluster) {
+                try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.timestamp() }
+            }
+            let end = resumedAt.adding(days: DeletionHold.days)
+            return now < end ? DeletionHold(through: resumedAt, endsAt: end) : nil
+        }
+    }
+
+    /// - Parameter limit: For each capability.
+    package func deletions(heldBy hold: DeletionHold, limit: Int = .max) throws -> [OverdueDeletion] {
+        try schema.overdueListers.flatMap { try $0(self, hold.through, limit) }
+    }
+}
+
+extension Transition {
+    package mutating func endRestorePause(in txn: inout WriteTransaction) throws {
+        let (key, resumedKey, time) = (RestorePause.key, RestorePause.resumedKey, mutation.at)
+        if mutation.level >= .v0_10, try store.areRotationsPaused(in: txn) {
+            try seal(tables.cluster, key: resumedKey.span.bytes, in: &txn) { $0.write(time) }
+        }
+        try delete(tables.cluster, key: key.span.bytes, in: &txn)
+    }
+}

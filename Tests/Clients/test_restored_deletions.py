@@ -1,0 +1,146 @@
+"""A restored cluster carries out no scheduled deletion until `conclave rotation resume`, and those that are overdue by then seven days later."""
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterator
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+
+from harness.clock import LIBRARY
+from support.copies import OldSnapshot, operate
+from support.findings import SECONDS, shown
+from support.marks import LONG, long_cases
+from support.node import Node, executable, new_token, new_value, with_options
+from support.parameters import arn, get, parameter_policy, put
+from support.release import previous
+from support.waiting import wait_for
+from support.wire import Answer
+from test_wrong_clock import jump, launch
+
+pytestmark = pytest.mark.about("backups", "parameterstore", "kms", "secrets")
+
+TARGET_PREFIXES = {"secretsmanager": "secretsmanager", "ssm": "AmazonSSM", "kms": "TrentService"}
+
+
+@pytest.fixture
+def restore(tmp_path: Path) -> Iterator[Callable[[Node], Node]]:
+    """Saves a snapshot of a node, and restores it as a new cluster that is not started."""
+    snapshots: list[OldSnapshot] = []
+
+    def make(node: Node) -> Node:
+        snapshots.append(OldSnapshot(node, tmp_path / "saved"))
+        return snapshots[-1].restore()
+
+    yield make
+    for snapshot in snapshots:
+        snapshot.end()
+
+
+def expiration(date: datetime) -> str:
+    return json.dumps([parameter_policy("Expiration", Timestamp=date.isoformat(timespec="milliseconds"))])
+
+
+def resume(node: Node) -> dict:
+    return json.loads(operate(node, "rotation", "resume", "--format", "json"))
+
+
+def send(node: Node, service: str, operation: str, **members: object) -> Answer:
+    """Signs by the node's clock, which boto3 cannot do."""
+    target = ("X-Amz-Target", f"{TARGET_PREFIXES[service]}.{operation}")
+    return node.call(None, members, by=with_options(node.signer, service=service), signed=[target])
+
+
+def call(node: Node, service: str, operation: str, **members: object) -> dict:
+    answer = send(node, service, operation, **members)
+    assert answer.status == 200, answer.body
+    return answer.json if answer.body else {}
+
+
+def schedule_deletions(node: Node, name: str) -> dict[str, str]:
+    """The ARNs, by kind, of a new secret, parameter and KMS key that are due for deletion in seven days."""
+    secret = call(node, "secretsmanager", "CreateSecret", Name=name, ClientRequestToken=new_token(), SecretString=new_value())["ARN"]
+    call(node, "secretsmanager", "DeleteSecret", SecretId=secret, RecoveryWindowInDays=7)
+    key = call(node, "kms", "CreateKey")["KeyMetadata"]["Arn"]
+    call(node, "kms", "ScheduleKeyDeletion", KeyId=key, PendingWindowInDays=7)
+    policies = expiration(datetime.now(UTC) + node.skew + timedelta(days=7))
+    call(node, "ssm", "PutParameter", Name=name, Type="String", Value=new_value(), Tier="Advanced", Policies=policies)
+    return {"secret": secret, "parameter": arn(node, name), "key": key}
+
+
+def existing(node: Node, arns: dict[str, str]) -> set[str]:
+    """The kinds whose resource is not deleted yet."""
+    answers = {
+        "secret": send(node, "secretsmanager", "DescribeSecret", SecretId=arns["secret"]),
+        "parameter": send(node, "ssm", "GetParameter", Name=arns["parameter"]),
+        "key": send(node, "kms", "DescribeKey", KeyId=arns["key"]),
+    }
+    assert all(answer.status == 200 or "NotFound" in answer.code for answer in answers.values()), answers
+    return {kind for kind, answer in answers.items() if answer.status == 200}
+
+
+@pytest.mark.parametrize("release", ["this release", *long_cases("last release")])
+def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, restore, release):
+    original = make_node(binary=executable() if release == "this release" else previous("--last")).start()
+    due = datetime.now(UTC) + timedelta(seconds=3)
+    value = put(original.client(service="ssm"), "/expired", Tier="Advanced", Policies=expiration(due))
+    copy = restore(original)
+    wait_for(lambda: datetime.now(UTC) > due, SECONDS, "the expiration")
+    # A new leader enforces policies at once.
+    ssm = copy.start().client(service="ssm")
+    operate(copy, "cluster", "upgrade", "--activate")
+    assert get(ssm, "/expired")["Value"] == value
+
+    resumed = resume(copy)
+    assert (resumed["done"], resumed["overdue"]) == (True, [{"kind": "parameter", "arn": arn(copy, "/expired")}])
+    assert datetime.fromisoformat(resumed["deleted_at"]).timestamp() == pytest.approx(time.time() + 7 * 86_400, abs=60)
+    assert get(ssm, "/expired")["Value"] == value
+    put(ssm, "/expired", Policies="[{}]")
+    assert resume(copy) == {"done": True}
+
+
+@LONG
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
+def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, restore):
+    overdue, rescued = schedule_deletions(own_node, "overdue"), schedule_deletions(own_node, "rescued")
+    # The task that deletes keys also rotates them, so this key's rotation shows that the task has run.
+    rotating = call(own_node, "kms", "CreateKey")["KeyMetadata"]["Arn"]
+    call(own_node, "kms", "EnableKeyRotation", KeyId=rotating, RotationPeriodInDays=90)
+    copy, all_kinds = restore(own_node), set(overdue)
+    own_node.stop()
+    launch(copy)
+
+    def advance_to(day: int) -> None:
+        jump(copy, day)
+        copy.skew = timedelta(days=day)
+
+    advance_to(91)
+    wait_for(lambda: call(copy, "kms", "ListKeyRotations", KeyId=rotating)["Rotations"], SECONDS, "the key's rotation", every=0.5)
+    assert existing(copy, overdue) == existing(copy, rescued) == all_kinds
+    assert "no scheduled deletion" in wait_for(lambda: shown(copy, "rotation-paused"), SECONDS, "the pause's finding", every=0.5)[0]["text"]
+    due_on_day_98 = schedule_deletions(copy, "later")
+
+    advance_to(93)
+    resumed = resume(copy)
+    assert sorted((one["kind"], one["arn"]) for one in resumed["overdue"]) == sorted([*overdue.items(), *rescued.items()])
+    assert datetime.fromisoformat(resumed["deleted_at"]).timestamp() == pytest.approx(time.time() + 100 * 86_400, abs=60)
+    [finding] = wait_for(lambda: shown(copy, "deletions-overdue"), SECONDS, "the finding", every=0.5)
+    assert finding["severity"] == "warning" and resumed["deleted_at"] in finding["text"] and "conclave rotation resume" in finding["advice"]
+
+    advance_to(99)
+    wait_for(lambda: not existing(copy, due_on_day_98), SECONDS, "the deletions that fell due after the resume", every=0.5)
+    assert existing(copy, overdue) == existing(copy, rescued) == all_kinds
+    call(copy, "secretsmanager", "RestoreSecret", SecretId=rescued["secret"])
+    call(copy, "kms", "CancelKeyDeletion", KeyId=rescued["key"])
+    call(copy, "ssm", "PutParameter", Name="rescued", Value=new_value(), Overwrite=True, Policies="[{}]")
+    # A second resume lists what is left, and does not extend the time.
+    text = operate(copy, "rotation", "resume")
+    assert resumed["deleted_at"] in text and all(one in text for one in overdue.values()) and not any(one in text for one in rescued.values())
+
+    advance_to(101)
+    wait_for(lambda: not existing(copy, overdue), SECONDS, "the overdue deletions", every=0.5)
+    assert existing(copy, rescued) == all_kinds
+    wait_for(lambda: not shown(copy, "deletions-overdue"), SECONDS, "the finding to end", every=0.5)
